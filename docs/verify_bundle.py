@@ -2136,6 +2136,13 @@ class Descent:
         self.modalities = [encoding["name"] for encoding in self.basis["encodings"]]
         has_means = config["rules"] >= 13 and self.basis["site_intercepts"] and len(self.modalities) > 1
         self.mean_numbers = 3 * len(self.modalities) if self.has_excess and has_means else 0
+        self.flags = [
+            j
+            for j, column in enumerate(self.basis["columns"])
+            if (column["flag"], column["shape"], column["centre"]) == (True, "linear", "0")
+            and self.has_excess
+            and config["rules"] >= 13
+        ]
         self.kinds, self.ridge = 2 if own else 1, 19660 * self.p
         if self.basis["ridge"] != "auto":
             self.ridge = min(1 << 46, int(Fraction(self.basis["ridge"]) * ONE))
@@ -2161,7 +2168,8 @@ class Descent:
         means = [(self.mean_numbers, min(1 << 30, 2 * middle * len(self.modalities)))] * bool(
             self.mean_numbers
         )
-        return [(self.p, gradient), *by_cell, (1, middle), (1, middle), (1, 1 << 30), *excess, *means]
+        flags = [(1, 12 << 8)] * len(self.flags)
+        return [(self.p, gradient), *by_cell, (1, middle), (1, middle), (1, 1 << 30), *excess, *means, *flags]
 
     def check_declared(self, member, cases, votes):
         """Check that a member may be in the sum with these cases and votes."""
@@ -2271,6 +2279,8 @@ class Descent:
     def stepped(self, fit, total):
         p, c, scale = self.p, len(self.cells), self.config["theta_scale"]
         counts, _, middles = map(sum, turned([*map(self.allowance, fit["cases"])]))
+        end = len(total) - len(self.flags)
+        total, of_flags = total[:end], total[end:]
         end = len(total) - self.mean_numbers
         total, of_modalities = total[:end], total[end:]
         total, excess = (total[:-1], total[-1] << 8) if self.has_excess else (total, 0)
@@ -2315,6 +2325,9 @@ class Descent:
         }
         if fit["steps"] < planned:
             return self.base["hash"], None, fit
+        for j, patients in zip(self.flags, of_flags, strict=True):
+            if 10 * len(fit["members"]) + (patients >> 8) < 5:
+                fit["later"][j] = 0
         return self.finished(fit, total[-1], whole, excess, of_modalities)
 
     def finished(self, fit, events, whole, excess, of_modalities):

@@ -45,7 +45,7 @@ class WithheldTerm(Schema):
     feature: str
     coefficient: Real = Field(description="The model predicts with it; it is no estimate of an effect")
     reasons: list[str] = Field(
-        description="One or more of masked, cut, separation, collinear, constant, unconverged, "
+        description="One or more of masked, cut, separation, collinear, constant, unconverged, rare, "
         "nonlinear, interactions and regime; "
         "`noise`, `one pass` or `small sites` for a fit that gives no odds ratio at all; or "
         "`no interval` after a fit by descent, which publishes no precision"

@@ -105,6 +105,8 @@ class CohortRules:
         frees_site_intercepts: a risk model's site intercepts have a wide prior and no bias at small sites,
             and results withhold the odds ratios and risks that its fit cannot give; otherwise the prior is
             standard normal, and they give them.
+        counts_rare_flags: a descent gives no coefficient, and its cases no risk, where next to no patient has
+            a flag; otherwise the coefficient is the noise of the gradients.
         spares_honest_sites: a descent's test of directions needs more evidence, and an open update that fully
             supports the base model does not contradict the others; otherwise chance rejects some honest ones.
         groups_errors_by_patient: rows that are known to be one patient's err alike, also if each has an id of
@@ -117,6 +119,7 @@ class CohortRules:
     fits_between_sites: bool = False
     steadies_own_model: bool = False
     frees_site_intercepts: bool = False
+    counts_rare_flags: bool = False
     spares_honest_sites: bool = False
     groups_errors_by_patient: bool = False
 
@@ -375,6 +378,7 @@ RULES_13: Final = replace(
     sums_whole_years=True,
     starts_without_echo=True,
     frees_site_intercepts=True,
+    counts_rare_flags=True,
     spares_honest_sites=True,
     groups_errors_by_patient=True,
     guards_pairs=True,

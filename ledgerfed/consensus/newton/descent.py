@@ -18,7 +18,7 @@ Rules:
 - from rules 9 on, the last sum also has the observed less the expected events under that mean. The bounds of
   a step cut the pull of a member with another event rate, so these give the global model an `offset`;
 - from rules 13 on, with site intercepts, it also tells where a case without a modality counts
-  (`modality_means`);
+  (`modality_means`). And a flag that next to nobody has gets no coefficient (`rare_flags`);
 - the sum after that begins the next fit, and so does one under another configuration. Members decide whether
   they take part (`risk.model.secure.fit_patients`).
 """
@@ -31,7 +31,7 @@ from functools import lru_cache
 from typing import Final
 
 from ledgerfed.consensus.aggregation.cholesky import clamped, exact
-from ledgerfed.consensus.newton import agreement
+from ledgerfed.consensus.newton import agreement, rare_flags
 from ledgerfed.consensus.newton.calibration import offset_after
 from ledgerfed.consensus.newton.gradient_steps import (
     BITS,
@@ -97,6 +97,13 @@ def modalities_block(before: BatchStart, cases: int) -> tuple[Block, ...]:
     return ()
 
 
+def flag_blocks(before: BatchStart) -> tuple[Block, ...]:
+    """Return the bounds of a member's numbers of patients with rare flags, if the next sum has them."""
+    if is_last_step(before) and rules_of(before.config).counts_rare_flags:
+        return (rare_flags.BLOCK,) * len(rare_flags.counted_flags(_basis(before)))
+    return ()
+
+
 def asks_about_columns(before: BatchStart) -> bool:
     """Return whether the next sum has the votes on limit and correlation."""
     descent = standing(before)
@@ -114,7 +121,7 @@ def _direction_blocks(basis: RiskBasis) -> tuple[Block, ...]:
 
 def _step_blocks(before: BatchStart, cases: int) -> tuple[Block, ...]:
     of_gradients = Allowance.of(standing(before), cases).blocks(_basis(before))
-    return of_gradients + excess_block(before, cases) + modalities_block(before, cases)
+    return of_gradients + excess_block(before, cases) + modalities_block(before, cases) + flag_blocks(before)
 
 
 def _blocks(before: BatchStart) -> tuple[Block, ...]:
@@ -288,6 +295,9 @@ def _verdicts(levels: Mapping[int, int], rejected: tuple[int, ...]) -> tuple[Ver
 def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> BatchResult:
     basis, planned = _basis(before), before.privacy.steps or 1
     total, excess = opened.total, 0
+    of_flags: Sequence[int] = ()
+    if flags := len(flag_blocks(before)):
+        total, of_flags = total[:-flags], total[-flags:]
     of_modalities: Sequence[int] = ()
     for block in modalities_block(before, descent.usual):  # one block or none
         total, of_modalities = total[: -block.size], total[-block.size :]
@@ -313,6 +323,10 @@ def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Batch
         after = replace(after, slope=tuple(clamped(slope, MAX_NUMBER).tolist()))
     if after.steps < planned:
         return _unfinished(before, after)
+    if of_flags:
+        after = replace(
+            after, later=rare_flags.without_rare_flags(basis, of_flags, opened.members, after.later)
+        )
     return _finished(before, after, found, excess, of_modalities)
 
 

@@ -24,6 +24,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.consensus.newton.rare_flags import FEWEST_PATIENTS
 from ledgerfed.display.notes import SHARE_THAT_MATTERS, Note, Weight, decisive, routine, weight_of
 from ledgerfed.display.wording import Wording, column_name, compose, join, setting_key
 from ledgerfed.protocol.manifest import Reason
@@ -42,6 +43,7 @@ from ledgerfed.results.risk.estimable import (
     CUT,
     MASKED,
     NONLINEAR,
+    RARE,
     REGIME,
     SEPARATION,
     UNADJUSTED,
@@ -78,6 +80,7 @@ _CAUSES: Final = {
 _HIDDEN_BIASES: Final = {
     UNADJUSTED: "members that lack a modality move part of its effect to other features",
     UNCONVERGED: "a fit's few steps reach only part of a rare finding's effect",
+    RARE: f"a fit learns nothing of a finding that under about {FEWEST_PATIENTS} patients have",
 }
 _WITHOUT_RATIOS: Final = {
     NOISE: "differential privacy shrinks the coefficients, and allows no base rate for each site",

@@ -24,6 +24,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.consensus.newton.rare_flags import counted_flags
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -42,6 +43,7 @@ from ledgerfed.results.risk.estimable import (
     ColumnFacts,
     Findings,
     centred,
+    find_attributes,
     find_unlearned,
     findings,
     penalties,
@@ -193,13 +195,29 @@ class Defences:
         is_current = rules_of(self.config).frees_site_intercepts
         own = self.own if is_current else None
         return findings(
-            self.basis, self.model, self.fit, self.columns, effective_cases, own, withholds_bent=is_current
+            self.basis,
+            self.model,
+            self.fit,
+            self.columns,
+            effective_cases,
+            own,
+            withholds_bent=is_current,
+            dropped=self.dropped,
         )
+
+    @property
+    def dropped(self) -> list[int]:
+        """The positions of the flags that a descent has left out, as next to no patient has them."""
+        if not (self.config.has_descent and rules_of(self.config).counts_rare_flags):
+            return []
+        return [position for position in counted_flags(self.basis) if not self.model.theta.values[position]]
 
     @cached_property
     def unlearned(self) -> tuple[int, ...]:
         """The positions of the columns whose rare values get no risk, as the fit has not seen them."""
-        if self.is_hidden or not rules_of(self.config).frees_site_intercepts:
+        if self.is_hidden:
+            return find_attributes(self.basis, self.dropped)
+        if not rules_of(self.config).frees_site_intercepts:
             return ()
         return find_unlearned(self.basis, self.columns, self.findings.reasons[MASKED], self.informing_cases)
 

@@ -13,6 +13,7 @@ column; the results only withhold its odds ratio. The reasons are:
 - constant: no member's cases tell anything of it;
 - unadjusted: under secure aggregation, members that lack a modality move part of its effect to the column;
 - unconverged: it is a rare flag with a clear effect, of which the few steps of a descent reach only a part;
+- rare: it is a flag that next to no patient has, which a descent leaves out (`consensus.newton.rare_flags`);
 - regime: features have separate slopes at the operating points of a regime (`protocol.risk.basis`). The
   products of feature and point have the odds ratios. The point's intercept, the regime and the feature itself
   share their effects with these;
@@ -25,7 +26,7 @@ those of the basis (`protocol.risk.basis`); `feature_words` defines a flag.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -48,7 +49,7 @@ MASKED, CUT, SEPARATION, COLLINEAR, CONSTANT = "masked", "cut", "separation", "c
 REGIME: Final = "regime"
 IN_RULES: Final = "interactions"
 NONLINEAR: Final = "nonlinear"
-UNADJUSTED, UNCONVERGED = "unadjusted", "unconverged"
+UNADJUSTED, UNCONVERGED, RARE = "unadjusted", "unconverged", "rare"
 
 MOST_HIDDEN: Final = 0.1
 """Hiding this share of a column's cases moves its estimate by about a third of a standard error."""
@@ -72,6 +73,8 @@ VARIANCE_OF_DEVIATION: Final = 0.36
 """That of the size of a standard normal value."""
 RUNAWAY: Final = 3.0
 """A standardised column has no estimate if its coefficient and its standard error both exceed this."""
+_OF_ATTRIBUTES: Final = ("columns", "static")
+"""The encoders that give each variable one value for a case; the others read logs."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -189,6 +192,7 @@ def findings(
     own: OwnCovariance | None = None,
     *,
     withholds_bent: bool = True,
+    dropped: Sequence[int] = (),
 ) -> Findings:
     """Return which columns get no odds ratio.
 
@@ -200,6 +204,7 @@ def findings(
         cases: the effective number of cases behind the model.
         own: a member's estimate of the covariance after a descent.
         withholds_bent: False for a study under earlier rules, which keeps the odds ratios that it gave.
+        dropped: the positions of the flags that a descent has left out.
     """
     p = len(basis.columns)
     used = penalties(basis, fit) < SWITCHED_OFF
@@ -238,6 +243,7 @@ def findings(
         CONSTANT: is_constant & ~is_masked & ~separates,
         UNADJUSTED: np.isin(np.arange(p), facts.unadjusted),
         UNCONVERGED: _find_slow_flags(basis, model, fit, own),
+        RARE: np.isin(np.arange(p), dropped),
         REGIME: is_of_regime,
         IN_RULES: _find_columns_in_rules(basis),
         NONLINEAR: _find_bent_columns(basis, model, fit, own, used) & withholds_bent,
@@ -269,7 +275,7 @@ def find_unlearned(
         if column.shape is not Shape.LINEAR or not is_masked[position]:
             continue
         hidden, shown = facts.hidden[position], facts.shown[position]
-        if encoders[column.modality] in ("columns", "static"):
+        if encoders[column.modality] in _OF_ATTRIBUTES:
             is_mostly_hidden = hidden > MOSTLY_HIDDEN * (hidden + informing[position])
             # Fewer than `min_events` are what remains of a column that differs between sites, and in none.
             is_unlearned = not shown or (shown >= basis.min_events and is_mostly_hidden)
@@ -280,6 +286,12 @@ def find_unlearned(
         if is_unlearned:
             positions.append(position)
     return tuple(positions)
+
+
+def find_attributes(basis: RiskBasis, positions: Sequence[int]) -> tuple[int, ...]:
+    """Return those positions whose columns are attributes of a case, and not features of a log."""
+    encoders = {encoding.name: encoding.encoder for encoding in basis.encodings}
+    return tuple(at for at in positions if encoders[basis.columns[at].modality] in _OF_ATTRIBUTES)
 
 
 def _find_slow_flags(basis: RiskBasis, model: GlobalModel, fit: Fit, own: OwnCovariance | None) -> Flags:

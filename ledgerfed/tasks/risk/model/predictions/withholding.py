@@ -6,7 +6,8 @@ A case gets no risk if
   ten shows that only where training would leave the variable out too: not at another operating point;
 - its log was cut, or nothing tells its entry (`short_history`, `since_entry`);
 - it has a rare value of an *unlearned* column (`results.risk.estimable`). With open updates, a member sends a
-  value that few of its subjects have as the usual one. If most do, a grave finding looks harmless.
+  value that few of its subjects have as the usual one. If most do, a grave finding looks harmless. A
+  descent leaves out a flag that next to nobody has (`consensus.newton.rare_flags`).
 """
 
 from __future__ import annotations
@@ -125,7 +126,7 @@ def _find_unlearned(
         name = str(words) if labels is None else plain_of(words, labels)
         yield (
             np.abs(design.X[:, position]) > UNUSUAL,
-            f"its value of {name} is too rare at the sites for open updates, so the model has not learned it",
+            f"its value of {name} is too rare at the sites, so the model has not learned it",
         )
 
 

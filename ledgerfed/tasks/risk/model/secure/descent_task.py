@@ -22,6 +22,7 @@ from ledgerfed.consensus.newton import agreement
 from ledgerfed.consensus.newton.descent import (
     asks_about_columns,
     excess_block,
+    flag_blocks,
     is_last_step,
     modalities_block,
     standing,
@@ -46,6 +47,7 @@ from ledgerfed.tasks.risk.model.secure.gradients import (
     direction_of,
     event_count,
     excess_events,
+    flag_numbers,
     gradient_of,
     modality_numbers,
     sketch_numbers,
@@ -238,6 +240,8 @@ def _answer_step(
         values += modality_numbers(
             cohort, rows, basis, theta=theta, share=share, radius=block.radius, seed=seed
         )
+    if flag_blocks(before):
+        values += flag_numbers(cohort, basis, members=len(descent.members), seed=seed)
     return tuple(values)
 
 

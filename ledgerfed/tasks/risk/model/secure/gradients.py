@@ -24,12 +24,13 @@ from typing import Final
 import numpy as np
 from scipy.special import ndtri
 
-from ledgerfed.consensus.newton import agreement
+from ledgerfed.consensus.newton import agreement, rare_flags
 from ledgerfed.consensus.newton.descent import HALF_WEIGHT, MOST_CURVATURE, START
 from ledgerfed.consensus.newton.gradient_steps import BITS, MOST_EVENTS, Allowance, cell_levels
 from ledgerfed.consensus.newton.whitening import BITS as SKETCH_BITS
 from ledgerfed.consensus.newton.whitening import Whitening, combinations, sketch_block
 from ledgerfed.data.modalities.encoder import Flags
+from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import FitError
 from ledgerfed.node.training.bounded_update import MARGIN
@@ -58,6 +59,8 @@ BETWEEN_SITES: Final = 0.6
 event rates fill a narrow model's radius with pulls that cancel, and the descent stalls."""
 TRUSTED: Final = 10
 """With fewer events, or fewer non-events, a direction is shortened by the root of their share of this."""
+COUNT_NOISE: Final = 2.0
+"""The standard deviation of the noise in all members' total of patients with a flag."""
 _LEAST_WEIGHT: Final = 1e-9
 """Keeps a division by the cases' total weight finite."""
 _LEAST_CURVATURE: Final = ONE // 16
@@ -238,6 +241,19 @@ def modality_numbers(
         else:
             numbers += [information + noise[0], positions[modality] + noise[1], 0]
     return _clip_to_integers(np.ldexp(numbers, BITS), radius)
+
+
+def flag_numbers(cohort: Cohort, basis: RiskBasis, *, members: int, seed: bytes) -> list[int]:
+    """Return a member's noisy number of patients with each counted flag (`consensus.newton.rare_flags`)."""
+    positions = rare_flags.counted_flags(basis)
+    draws = COUNT_NOISE / np.sqrt(members) * _draw_normal(b"flags" + seed, len(positions))
+    numbers = []
+    for position, noise in zip(positions, draws, strict=True):
+        has_flag = cohort.design.X[:, position] > 0
+        patients = min(count_patients(cohort.subject, has_flag), rare_flags.MOST_PATIENTS)
+        centred = np.array([patients + noise - rare_flags.MIDDLE])
+        numbers += _clip_to_integers(np.ldexp(centred, BITS), rare_flags.BLOCK.radius)
+    return numbers
 
 
 def _impute_rows(cohort: Cohort, rows: RiskRows, basis: RiskBasis) -> RiskRows:
