@@ -178,3 +178,14 @@ def test_the_first_tab_reaches_a_link_and_back_restores_the_filter(visit):
     browser.back()
     until(lambda: "?" not in browser.current_url)
     assert browser.find("[name=verdict]").get_property("value") == ""
+
+
+def test_the_notices_take_a_tab_only_while_there_are_any(visit):
+    browser, url, served = visit
+    assert '<aside id="notices" tabindex="-1"' in served.client.get("/trail").text, "before any script runs"
+    browser.get(url + "/trail")
+    browser.sees("live", "#stream")
+    served.client.app.state.desk.blob_check.find_damaged = lambda: [bytes(32)]
+    browser.sees("A stored file is damaged", "#notices")
+    assert browser.find("#notices").get_property("tabIndex") == 0
+    assert '<aside id="notices" tabindex="0"' in served.client.get("/trail").text

@@ -32,6 +32,11 @@ def test_updates_are_hidden_and_the_flipper_is_named_but_no_honest_one(demonstra
         assert len(entry["admitted"]) == len(risk["members"]) - 1
 
 
+def test_the_report_has_the_title_of_the_study(demonstration: Demonstration) -> None:
+    report = Path(demonstration[1]["risk"]["report"]).read_text("utf-8")
+    assert "<title>Audit of the federation “Two-year risk in liver disease”" in report
+
+
 def test_joining_comes_near_pooling_and_does_no_clear_harm_without_labs(demonstration: Demonstration) -> None:
     risk = demonstration[1]["risk"]
     loss = pd.DataFrame(risk["compare"]).pivot_table("log_loss", "member", "model")
