@@ -24,6 +24,7 @@ from ledgerfed.membership.studies.genesis import planned_configuration, require_
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS, JOINED, own_signer
 from ledgerfed.node.runtime.storage.inputs import node_inputs
+from ledgerfed.node.runtime.storage.withdrawal_record import scratch_directory
 from ledgerfed.node.runtime.studies.proposals.answering import Contribution, Offer, invited_to, propose_study
 from ledgerfed.node.runtime.studies.review.brief import brief_of
 from ledgerfed.node.runtime.studies.review.check_hash import data_hash
@@ -148,8 +149,8 @@ def draft(
         except ConfigurationError as error:  # a template is there to be filled in
             return Draft(name=name, settings={}, notes=(*notes, str(error)), file=write)
     require_fit_for_study(founder.decisions, name)
-    with TemporaryDirectory() as scratch, column_naming(given):
-        settings, _ = task_named(founder.task_name).preview(Path(scratch), founder, _besides(notes, tell))
+    with scratch_directory(asked.home) as scratch, column_naming(given):
+        settings, _ = task_named(founder.task_name).preview(scratch, founder, _besides(notes, tell))
     return replace(_described(asked, settings, notes), file=write)
 
 

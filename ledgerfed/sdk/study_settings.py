@@ -95,6 +95,7 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> Notes:
         propose: Callable[[Request], Proposal] = task.propose
     else:
         propose, request = _successor(asked, given["predecessor"], wanted, file)
+    request = replace(request, site=asked.home)
     if asked.members < CROWD and read_validator_sight(asked.home) is not None:
         request = replace(request, window_seconds=WINDOW_SECONDS_WITHOUT_HOST)
     with column_naming(given):

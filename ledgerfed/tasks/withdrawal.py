@@ -11,6 +11,7 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.network.basis import NETWORK
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
+from ledgerfed.store.study_folders import is_study
 from ledgerfed.tasks.products import product_in
 
 ERASED, OBSTACLE = "erased encodings", "obstacle to rounds"
@@ -65,6 +66,11 @@ def require_withdrawals(home: Path) -> None:
     product = product_in(home)
     if product is None or product == RISK:
         return
+    if product == STATISTICS and is_study(home):
+        raise ConfigurationError(
+            "a patient cannot be withdrawn from one study of statistics alone; leave out --study, which "
+            "reaches every study of this site that has not yet summed the patient"
+        )
     raise ConfigurationError(f"nobody can be withdrawn from the federation of {home}: {remedy_of(product)}")
 
 

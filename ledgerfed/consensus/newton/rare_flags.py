@@ -1,6 +1,6 @@
 """Takes a flag that next to nobody has out of a descent: its coefficient would be the gradients' noise.
 
-A flag whose centre is written "0" is one that the founder's own cases do not show. Rules:
+A flag whose centre is written "0" may be rare: few of the founder's cases have it, or none. Rules:
 - in the last sum, a member sends for each such flag how many of its patients have it, up to MOST_PATIENTS and
   with noise. No outcome is in that number;
 - each number has a block of its own, so a liar takes at most SLACK patients from a total;

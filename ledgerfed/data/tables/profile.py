@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from itertools import compress
 from typing import Final
 
 import numpy as np
@@ -17,10 +18,10 @@ from ledgerfed.data.regression.basis import ANY, HELD, PAST, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.regression.observed import Observed
 from ledgerfed.data.regression.screening import screen
-from ledgerfed.data.series.arrays import Floats, usual_size
+from ledgerfed.data.series.arrays import Booleans, Floats, usual_size
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Panel
-from ledgerfed.data.tables.grid.series_rows import SeriesRows
+from ledgerfed.data.tables.grid.series_rows import LongRows, SeriesRows
 from ledgerfed.data.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.data.tables.layout.new_study import is_new_study
 from ledgerfed.data.tables.layout.schema import Layout, lay_out
@@ -71,11 +72,14 @@ class Survey:
 
 
 def survey(
-    source: Source, with_modalities: Callable[[Sequence[Panel], Layout], Sequence[Panel]] | None = None
+    source: Source,
+    with_modalities: Callable[[Sequence[Panel], Layout], Sequence[Panel]] | None = None,
+    find_withdrawn: Callable[[Sequence[str]], Booleans] | None = None,
 ) -> Survey:
     """Summarise a table for a new federation.
 
     `with_modalities` adds further observed covariates to the panels (`forecast.model.training.reading`).
+    `find_withdrawn` tells which of the series' names are left out.
     Raises:
         NotFoundError: there is no such table or column.
         InvalidValueError: the source is no table, or the role of a column or of absent rows is ambiguous.
@@ -94,6 +98,8 @@ def survey(
     rows = source.rows(with_indicators(table, levels), layout, others)
     rows, questions = without_marked(rows, table, layout, source.agg)
     require_answers(questions)
+    if find_withdrawn is not None:
+        rows = _without_rows(rows, find_withdrawn(rows.names), table.place)
     found = to_panels(rows, wanted, lambda series, *_: _covariates(series, others, texts, indicators))
     if is_new_study():
         require_answers(found.doubts)
@@ -116,6 +122,22 @@ def survey(
         tuple(replace(panel, modalities=()) for panel in found.panels),
         layout.series,
         observed,
+    )
+
+
+def _without_rows(rows: LongRows, is_withdrawn: Booleans, place: str) -> LongRows:
+    """Return the rows of the series that are not withdrawn; InvalidValueError: none is left."""
+    if not is_withdrawn.any():
+        return rows
+    if is_withdrawn.all():
+        raise InvalidValueError(f"all series of {place} are withdrawn; name another table")
+    kept = ~is_withdrawn
+    return rows._replace(
+        names=[*compress(rows.names, kept)],
+        times=rows.times[kept],
+        target=rows.target[kept],
+        columns={name: values[kept] for name, values in rows.columns.items()},
+        offsets=None if rows.offsets is None else rows.offsets[kept],
     )
 
 

@@ -33,6 +33,7 @@ class Request:
     `runtime.site.Site`. `of_study`: the settings are those of a study in a consortium. With `window_seconds`,
     a task whose rounds go on without a lost machine begins from that time for each phase, not from its usual.
     Unless `is_mode_stated`, the privacy is the default one, which does not hold between two members.
+    `site` is the directory of a study's proposer; nothing is proposed from those whom it has withdrawn.
     """
 
     file: Path
@@ -47,6 +48,7 @@ class Request:
     of_study: bool = False
     window_seconds: int | None = None
     is_mode_stated: bool = True
+    site: Path | None = None
 
     def founder(self, settings: Settings, *, subject: str = "", **fields: Any) -> Founder:
         """Return a founder with these settings on free ports of this machine; `fields` are `Founder`'s.

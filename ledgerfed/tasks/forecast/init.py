@@ -13,6 +13,7 @@ from ledgerfed.membership.table_options import valid_source
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.storage.withdrawal_record import scratch_directory
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tasks.forecast.first_settings import FEWEST_PEOPLE, are_people, decide
 from ledgerfed.tasks.forecast.lines import with_options
@@ -62,7 +63,8 @@ def surveyed(request: Request) -> tuple[Founder, Survey, tuple[Encoding, ...]]:
     source, places = request.source, request.modalities
     family = request.options.get("family", AUTO)
     require_family(family)
-    found, encodings = survey_with(valid_source(source), places, work=work_in(None, request.tell))
+    with scratch_directory(request.site) as scratch:
+        found, encodings = survey_with(valid_source(source), places, work=work_in(scratch, request.tell))
     founder = request.founder(
         with_options(
             decide(found, request.name, request.members, source.country, encodings), request.options

@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from ledgerfed.membership.first_names import name_after
 from ledgerfed.membership.founder_file import Founder
@@ -14,6 +13,7 @@ from ledgerfed.membership.modality_tables import ModalitySettings
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.storage.withdrawal_record import scratch_directory
 from ledgerfed.options import given_for
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort
@@ -39,8 +39,8 @@ def propose(request: Request) -> Proposal:
 def proposal_of(founder: Founder, request: Request) -> Proposal:
     """Return a founder's settings with the encodings and notes that its files give."""
     places = request.modalities
-    with TemporaryDirectory() as scratch:  # there is no node's directory yet
-        work = work_in(Path(scratch), request.tell)
+    with scratch_directory(request.site) as scratch:
+        work = work_in(scratch, request.tell)
         basis, notes = proposed(founder, work)
         cohort = own_cohort(founder.source, places, basis, work)
     held = cohort_in_words(cohort, places, basis, hidden=request.privacy is not None)

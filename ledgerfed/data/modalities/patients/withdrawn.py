@@ -45,7 +45,9 @@ class Withdrawn:
     def among(self, units: Iterable[str]) -> npt.NDArray[np.bool_]:
         """Return for each id whether it is withdrawn."""
         ids = [*units]
-        found = {unit for unit in {*ids} if self._has(unit)} if self.marks else set()
+        if not self.marks:
+            return np.zeros(len(ids), np.bool_)
+        found = {unit for unit in {*ids} if self._has(unit)}
         return np.fromiter(map(found.__contains__, ids), np.bool_, len(ids))
 
     def _has(self, unit: str) -> bool:

@@ -12,11 +12,13 @@ from __future__ import annotations
 
 import json
 import secrets
-from collections.abc import Collection, Iterable, Mapping
-from contextlib import suppress
+import shutil
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from ledgerfed.data.modalities.patients.same_ids import is_distinctive
@@ -108,6 +110,16 @@ def read_record(home: Path) -> Record:
             "`ledgerfed withdraw` again for everybody who was withdrawn"
         ) from error
     return record
+
+
+@contextmanager
+def scratch_directory(site: Path | None) -> Iterator[Path]:
+    """Yield a temporary directory for a study that has none yet, which knows the `site`'s withdrawals."""
+    with TemporaryDirectory() as scratch:
+        if site is not None and (site / FILE).exists():
+            read_record(site)  # a damaged record is named by its own path
+            shutil.copy(site / FILE, scratch)
+        yield Path(scratch)
 
 
 def _read_entry(fields: Mapping[str, Any]) -> Entry:

@@ -124,7 +124,7 @@ def survey_with(
         with_features.extend(added.panels)
         return added.panels
 
-    surveyed = survey(source, add_features)
+    surveyed = survey(source, add_features, work.withdrawn().among)
     idle = unhelpful(encodings, surveyed.observed)
     notes += [
         f"the modality {name!r} does not improve your forecasts; it stays, for partners" for name in idle

@@ -29,7 +29,7 @@ def for_training(tables: Tables, outcomes: Outcomes, withdrawn: Withdrawn) -> tu
             for name, table in tables.items()
             if name in tables_of_others or not withdrawn.among(table.units).any()
         }
-    return _drop_withdrawn_rows(tables, withdrawn), outcomes
+    return drop_withdrawn_rows(tables, withdrawn), outcomes
 
 
 def for_prediction(
@@ -51,13 +51,13 @@ def for_prediction(
         frame = frame[~is_withdrawn]
         notes = (_note_left_out(int(is_withdrawn.sum())),)
 
-    tables_of_others = _drop_withdrawn_rows(tables, withdrawn)
+    tables_of_others = drop_withdrawn_rows(tables, withdrawn)
     if not tables_of_others:  # no row is of a case that is left, so none is used
         return tables, cases, frame, notes
     return tables_of_others, cases, frame, notes
 
 
-def _drop_withdrawn_rows(tables: Tables, withdrawn: Withdrawn) -> Tables:
+def drop_withdrawn_rows(tables: Tables, withdrawn: Withdrawn) -> Tables:
     """Return the tables without the rows of withdrawn subjects; a table that has no others is left out."""
     if not withdrawn.marks:
         return tables

@@ -54,6 +54,7 @@ from ledgerfed.tasks.risk.model.cases.one_table import (
     with_named_columns,
 )
 from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, as_range, column_of, decimal, is_inflated
+from ledgerfed.tasks.risk.model.cases.withdrawn_cases import drop_withdrawn_rows, for_training
 from ledgerfed.tasks.risk.model.data_checks.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.tasks.risk.model.data_checks.faults import require_no_fault, unanswered
 from ledgerfed.tasks.risk.model.data_checks.follow_up_leakage import (
@@ -169,6 +170,8 @@ def survey(
     data = split_off_attributes(data, attributes, with_named_columns(roles, chosen.get(attributes or "")))
     data.checks.require_no_fault()
     tables = dict(read_tables(data.modalities, data.id_col, data.time_col, member_col, settings=chosen))
+    withdrawn = work.withdrawn()
+    tables = dict(drop_withdrawn_rows(tables, withdrawn))  # no level, unit or count may follow from them
     notes: list[str] = []
     if attributes is not None:
         table = with_kept_predictors(attributes, tables[attributes], options)
@@ -197,6 +200,7 @@ def survey(
     outcomes = labelled(
         data, tables, options.outcome, horizon, every, member_col, from_entry=from_entry, encodings=encodings
     )
+    _, outcomes = for_training(tables, outcomes, withdrawn)
     cases = outcomes.cases
     if not horizon:
         require_prediction_times(outcomes, data.time_col)

@@ -1,0 +1,71 @@
+"""A proposal after a withdrawal is that of a table without the patient; the patients are generated."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from support.federations.site_studies import patients, started, table_one
+from support.harness.node_processes import called
+
+import ledgerfed as lf
+from ledgerfed.node.runtime.storage.withdrawal_record import add_to_record
+
+pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
+GONE = "P000"
+
+
+def tables(sites, rows, ids):
+    """Withdraw a patient at north, and return its table with and without that patient."""
+    add_to_record(sites.home("north"), {GONE: [GONE]})
+    files = [sites.root / name / "table.csv" for name in ("with", "without")]
+    for file, kept in zip(files, (rows, rows[rows[ids] != GONE]), strict=True):
+        file.parent.mkdir()
+        kept.to_csv(file, index=False)
+    return files
+
+
+def wards(sites):
+    """Five patients are on one ward, which is just enough for its name to be published."""
+    rows = pd.read_csv(patients(sites.root / "all.csv", range(129)))
+    rows["ward"] = ["isolation"] * 5 + ["a", "b"] * 62
+    return tables(sites, rows, "patient_id")
+
+
+def settings_of(sites, files, **keywords):
+    """Return the settings that north signs for each table."""
+    site, signed = lf.open(sites.home("north")), []
+    for name, file in zip(("with-row", "without-row"), files, strict=True):
+        site.propose(name, file, purpose="Why", **keywords)
+        signed.append(sites.record("north", name).proposal.settings.replace(name, "study"))
+    return signed
+
+
+@pytest.mark.parametrize("mode", [{}, {"privacy": "open", "publish_units": True}])
+def test_a_risk_proposal_has_no_level_unit_or_count_of_a_withdrawn_patient(sites, mode):
+    with_patient, without = settings_of(sites, wards(sites), task="risk", target="dead", **mode)
+    assert with_patient == without
+    assert "isolation" not in with_patient
+
+
+def test_a_dry_run_leaves_the_patient_out(sites):
+    line = ["study", "propose", "dry", str(wards(sites)[0]), "--task", "risk", "--target", "dead"]
+    ended = called(*line, "--dry-run", "--dir", str(sites.home("north")))
+    printed = ended.out + ended.err
+    assert ended.code == 0
+    assert ("128 cases" in printed, "129 cases" in printed) == (True, False)
+    assert "ward=isolation" not in printed
+
+
+def test_a_forecast_proposal_has_no_covariate_of_a_withdrawn_series(sites):
+    rng, days = np.random.default_rng(0), pd.date_range("2024-01-01", periods=200)
+    rows = pd.DataFrame({"unique_id": np.repeat([GONE, "P001"], 200), "ds": np.tile(days, 2)})
+    rows["dialysis"] = (rows.unique_id == GONE) & (rng.random(400) < 0.3)
+    rows["y"] = rng.normal(80, 3, 400) + 1000 * (rows.unique_id == GONE) + 20 * rows.dialysis
+    with_series, without = settings_of(sites, tables(sites, rows.astype({"dialysis": int}), "unique_id"))
+    assert with_series == without
+
+
+def test_one_study_of_statistics_points_to_the_withdrawal_from_all(sites):
+    table_one(sites, "table", table := patients(sites.root / "a.csv", range(120)), offer={"least": 2})
+    started(sites, "table", table)
+    ended = called("withdraw", GONE, "--study", "table", "--dir", str(sites.home("north")))
+    assert (ended.code != 0, "leave out --study" in ended.err) == (True, True)
