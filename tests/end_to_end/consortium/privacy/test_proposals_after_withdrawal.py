@@ -55,12 +55,12 @@ def test_a_dry_run_leaves_the_patient_out(sites):
     assert "ward=isolation" not in printed
 
 
-def test_a_forecast_proposal_has_no_covariate_of_a_withdrawn_series(sites):
-    rng, days = np.random.default_rng(0), pd.date_range("2024-01-01", periods=200)
-    rows = pd.DataFrame({"unique_id": np.repeat([GONE, "P001"], 200), "ds": np.tile(days, 2)})
-    rows["dialysis"] = (rows.unique_id == GONE) & (rng.random(400) < 0.3)
-    rows["y"] = rng.normal(80, 3, 400) + 1000 * (rows.unique_id == GONE) + 20 * rows.dialysis
-    with_series, without = settings_of(sites, tables(sites, rows.astype({"dialysis": int}), "unique_id"))
+def test_a_forecast_proposal_does_not_follow_from_a_withdrawn_series(sites):
+    """That series alone is long enough for a yearly pattern."""
+    rng, days = np.random.default_rng(0), pd.date_range("2019-01-01", periods=1800)
+    rows = pd.DataFrame({"unique_id": [GONE] * 1800 + ["P001"] * 60, "ds": [*days, *days[-60:]]})
+    rows["y"] = rng.normal(80, 3, len(rows)) + 20 * np.sin(rows.ds.dt.dayofyear * 2 * np.pi / 365)
+    with_series, without = settings_of(sites, tables(sites, rows, "unique_id"))
     assert with_series == without
 
 
