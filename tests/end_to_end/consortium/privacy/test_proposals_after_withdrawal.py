@@ -59,7 +59,7 @@ def test_a_forecast_proposal_does_not_follow_from_a_withdrawn_series(sites):
     """That series alone is long enough for a yearly pattern."""
     rng, days = np.random.default_rng(0), pd.date_range("2019-01-01", periods=1800)
     rows = pd.DataFrame({"unique_id": [GONE] * 1800 + ["P001"] * 60, "ds": [*days, *days[-60:]]})
-    rows["y"] = rng.normal(80, 3, len(rows)) + 20 * np.sin(rows.ds.dt.dayofyear * 2 * np.pi / 365)
+    rows["y"] = rng.normal(80, 3, len(rows)) + 20 * np.sin(rows.ds.dt.day_of_year * 2 * np.pi / 365)
     with_series, without = settings_of(sites, tables(sites, rows, "unique_id"))
     assert with_series == without
 
