@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -48,6 +48,8 @@ OF_TABLES: Final = frozenset({"autoregression", "columns", "events", "static", "
 """The encoders whose whole input stands in their table."""
 _BETWEEN_REASONS: Final = re.compile(r"(?<=\.\d\d\)); ")
 """A reason ends with its log odds, as in `Age 88 (+0.52)`; a variable's name may have a semicolon."""
+_LARGEST_EXACT: Final = 2**53
+"""Up to here, every integer is a float."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -249,8 +251,6 @@ def sent_frames(
     encodings: Sequence[Encoding], modalities: Mapping[str, Sequence[Mapping[str, Any]]], *, has_cases: bool
 ) -> dict[str, pd.DataFrame]:
     """Return a caller's modalities as frames; InvalidValueError, TooLargeError: one may not be read."""
-    import pandas as pd
-
     from ledgerfed.tasks.risk.model.cases.data import require_known
 
     require_known(modalities, [encoding.name for encoding in encodings])
@@ -271,7 +271,29 @@ def sent_frames(
     nameless = sum("unique_id" not in row for rows in modalities.values() for row in rows)
     if not has_cases and (count := len(units) + nameless) > MOST_CASES:
         raise TooLargeError(f"the rows are of {count} units; send at most {MOST_CASES} at a time")
-    return {name: pd.DataFrame(rows, dtype=object) for name, rows in modalities.items()}
+    variables = {encoding.name: encoding.settings.get("variables", ()) for encoding in encodings}
+    return {name: _make_frame(rows, variables[name]) for name, rows in modalities.items()}
+
+
+def _make_frame(rows: Sequence[Mapping[str, Any]], variables: Collection[str]) -> pd.DataFrame:
+    """Return rows as a frame, with those `variables` as floats that hold decimal numbers.
+
+    An encoder reads each different cell of an object column as text, which is slow for measurements. All
+    other cells stay as they were sent: a float would round a long id, and 20260302 would be no date.
+    """
+    import pandas as pd
+
+    frame = pd.DataFrame(rows, dtype=object)
+    for name in variables:
+        if name in frame and _are_decimals(frame[name].dropna().tolist()):
+            frame[name] = frame[name].astype(float) + 0.0  # the sum turns -0 into 0
+    return frame
+
+
+def _are_decimals(cells: Sequence[Any]) -> bool:
+    """Return whether all cells are numbers that a float holds exactly, and not all are integers."""
+    types = set(map(type, cells))
+    return float in types and types <= {int, float} and max(map(abs, cells)) <= _LARGEST_EXACT
 
 
 @contextmanager
