@@ -11,14 +11,17 @@ Rules:
   `LevelOf` stand for what the site's codebook calls a variable, its unit and its levels;
 - a name is taken apart only as its encoder has put it together; that of a plug-in stays whole;
 - a number has its variable's unit only if the statistic is in that unit;
-- an odds ratio is for yes against no, or for the round step that is nearest to its column's scale.
+- an odds ratio is for yes against no, for a level against the reference level, or for the round step that
+  is nearest to its column's scale;
+- in a column log(value + log_shift), equal factors of the value are not equal steps. So its odds ratio is for
+  two round values near the centre, and for a factor only if the shift is negligible.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from math import exp, floor, isclose, log, log10, sqrt
+from math import exp, expm1, floor, isclose, log, log10, sqrt
 from typing import Final
 
 from ledgerfed.display.labels import LevelOf, TitleOf, UnitOf
@@ -58,8 +61,16 @@ _ONE_READING: Final = ("last", "first", "min", "max")
 """The statistics of a window that are one of the variable's own values."""
 _ROUNDING_OF_UNITS: Final = 0.25
 """By this share, a published scale may differ from the one that its rounded centre implies."""
-_LARGEST_EXPONENT: Final = 700
-"""`exp` overflows a float a little above 709."""
+_LARGEST_EXPONENT: Final = 300
+"""`exp` overflows a float a little above 709, and two such powers are multiplied."""
+_NEGLIGIBLE_SHIFT: Final = 0.001
+"""A shift below this share of the usual value changes no printed digit of a usual odds ratio."""
+_LEAST_SHIFT_OF_COUNT: Final = 1 / 16
+"""A shift is a tenth of the median positive value, which is 1 or more for a count; a range rounds it down."""
+_LEAST_SCALE_OF_COUNT: Final = 0.5
+"""A basis does not mark counts. From this scale on a step is whole, which suits a measurement too."""
+_FARTHEST: Final = 3.5
+"""Whole numbers are compared only within so many scales of the centre; a model usually cuts at 4."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -170,10 +181,16 @@ def choose_change(basis: RiskBasis, column: Column) -> float:
     """Return the change for which people read an odds ratio: in recorded units, or in their logarithm."""
     if column.flag or column.shape is Shape.POINT or _has_units_of_flag(basis, column):
         return 1.0
+    scale = float(column.scale)
     if not _is_logarithm(basis, column):
-        return _round_step(float(column.scale))
-    factor = exp(min(float(column.scale), _LARGEST_EXPONENT))
-    return log(_round_step(factor) if factor >= 2 else 1 + _round_step(factor - 1))
+        has_unit = parts_of(basis, column.modality, column.feature).has_unit
+        may_be_count = has_unit and _LEAST_SCALE_OF_COUNT <= scale < 1
+        return 1.0 if may_be_count else _round_step(scale)
+    if _shift_matters(column):
+        low, high = (_distance_from_centre(column, value) for value in _choose_values(column))
+        return abs(high) - abs(low) if column.shape is Shape.DEVIATION else high - low
+    rise = expm1(min(scale, _LARGEST_EXPONENT))
+    return log(_round_step(1 + rise) if rise >= 1 else 1 + _round_step(rise))
 
 
 def change_words(basis: RiskBasis, column: Column) -> Wording:
@@ -181,15 +198,22 @@ def change_words(basis: RiskBasis, column: Column) -> Wording:
 
     The plain form, such as "per 0.5 mg/dL", is empty where `column_words` says what is compared.
     """
-    if column.flag or column.shape is Shape.POINT or _is_yes_or_no(basis, column):
+    if column.shape in (Shape.POINT, Shape.RULE):
         return Wording("yes against no")
     parts = parts_of(basis, column.modality, column.feature)
+    if parts.level:
+        return Wording(f"{parts.level} against {parts.reference or 'recorded'}")
+    if column.flag or _is_yes_or_no(basis, column):
+        return Wording("yes against no")
+    if _shift_matters(column):
+        low, high = (f"{value:.10g}" for value in _choose_values(column))
+        return Wording(f"{high} against {low}", f"{high} against {low}", parts.unit)
+
     step, centre = choose_change(basis, column), float(column.centre)
     unit = UnitOf(parts.variable, otherwise="unit" if step == 1 else "units") if parts.has_unit else ""
     text, plain = f"+ {step:g}", Wording("", f"per {step:g}", unit)
     if _is_logarithm(basis, column):
-        # The column is log(value + log_shift), so a step is a factor.
-        centre = exp(min(centre, _LARGEST_EXPONENT)) - float(column.log_shift or 0)
+        centre = _usual_value(column)
         text, plain = f"× {exp(step):g}", Wording("", f"per factor of {exp(step):g}")
     if column.shape is not Shape.DEVIATION:
         return Wording(text, plain)
@@ -224,6 +248,50 @@ def _round_step(size: float) -> float:
     """Return 1, 2 or 5 times a power of ten, whichever is nearest by its ratio."""
     steps = (float(f"{digit}e{floor(log10(size))}") for digit in (1, 2, 5, 10))
     return min(steps, key=lambda step: abs(log(step / size)))
+
+
+def _usual_value(column: Column) -> float:
+    """Return the recorded value at the centre of a column in logarithms."""
+    return max(_bounded_exp(float(column.centre)) - float(column.log_shift or 0), 0.0)
+
+
+def _bounded_exp(exponent: float) -> float:
+    return exp(max(-_LARGEST_EXPONENT, min(exponent, _LARGEST_EXPONENT)))
+
+
+def _shift_matters(column: Column) -> bool:
+    return float(column.log_shift or 0) > _NEGLIGIBLE_SHIFT * _usual_value(column)
+
+
+def _distance_from_centre(column: Column, value: float) -> float:
+    """Return how far a recorded value lies above the centre of a column in logarithms, on their scale."""
+    return log(value + float(column.log_shift or 0)) - float(column.centre)
+
+
+def _choose_values(column: Column) -> tuple[float, float]:
+    """Return a round value near the centre of a column in logarithms, and one about a scale higher.
+
+    A deviation is measured from the centre, so its first value is the usual one, with four digits.
+    """
+    usual, scale = _usual_value(column), float(column.scale)
+    step = _round_step(_bounded_exp(float(column.centre)) * expm1(min(scale, _LARGEST_EXPONENT)))
+    low = round(usual / step) * step
+    high = low + step
+
+    # A basis does not mark counts, so whole numbers are taken wherever they are usual values.
+    whole = round(usual)
+    is_near = all(abs(_distance_from_centre(column, n)) <= _FARTHEST * scale for n in (whole, whole + 1))
+    may_be_count = is_near and float(column.log_shift or 0) >= _LEAST_SHIFT_OF_COUNT
+    if may_be_count and step <= 1:
+        low, high = whole, whole + 1
+    elif low == 0 and usual > 0:  # the step dwarfs the usual value
+        low = _round_step(usual)
+        if may_be_count and low < 1:
+            low = whole
+
+    if column.shape is Shape.DEVIATION:
+        low = float(f"{usual:.4g}")
+    return low, high
 
 
 def _is_logarithm(basis: RiskBasis, column: Column) -> bool:

@@ -1,6 +1,6 @@
 """A risk model's features in words: with labels and units where these are certain, and else without."""
 
-from math import exp
+from math import exp, log
 
 import pytest
 
@@ -105,8 +105,9 @@ def test_the_report_keeps_its_changes():
         ("0.46", None, "per 0.5 mg/dL", 0.5),
         ("8.7", None, "per 10 mg/dL", 10),
         ("0.0027", None, "per 0.002 mg/dL", 0.002),
-        ("0.9", "0.1", "per factor of 2", 2),
-        ("0.11", "0.1", "per factor of 1.1", 1.1),
+        ("0.67", None, "per 1 mg/dL", 1),
+        ("0.9", "0.01", "per factor of 2", 2),
+        ("0.11", "0.01", "per factor of 1.1", 1.1),
     ],
 )
 def test_an_odds_ratio_is_for_a_round_step_with_its_unit(scale, log_shift, words, change):
@@ -114,6 +115,47 @@ def test_an_odds_ratio_is_for_a_round_step_with_its_unit(scale, log_shift, words
     assert plain_of(change_words(BASIS, term), LABELS) == words
     chosen = choose_change(BASIS, term)
     assert (exp(chosen) if log_shift else chosen) == pytest.approx(change)
+
+
+@pytest.mark.parametrize(
+    ("centre", "scale", "shift", "high", "low"),
+    [
+        ("0.72", "0.21", "1", 2, 1),  # a count that is mostly 1
+        ("0.1", "0.3", "1", 1, 0),  # and mostly 0
+        ("0.6", "1.5", "0.1", 5, 2),
+        ("4.8", "0.5", "10", 200, 100),
+        ("-3", "0.9", "0.005", 0.1, 0.05),
+    ],
+)
+def test_a_shifted_logarithm_has_the_odds_ratio_of_the_two_values_that_it_names(
+    centre, scale, shift, high, low
+):
+    term = Column("table", "bili", centre, scale, shift)
+    assert change_words(BASIS, term) == f"{high} against {low}"
+    assert plain_of(term_words(BASIS, term), LABELS) == f"Serum bilirubin ({high} against {low} mg/dL)"
+    assert choose_change(BASIS, term) == pytest.approx(log(high + float(shift)) - log(low + float(shift)))
+
+
+def test_the_deviation_of_a_shifted_logarithm_is_against_the_usual_value():
+    term = Column("table", "bili", "0.72", "0.21", "1", Shape.DEVIATION)
+    assert change_words(BASIS, term) == "2 against 1.054"
+    assert choose_change(BASIS, term) == pytest.approx(log(3) - 0.72, abs=1e-3)
+
+
+@pytest.mark.parametrize("centre", ["-1e99", "0", "1e99"])
+@pytest.mark.parametrize("scale", ["1e-99", "1e99"])
+def test_any_units_have_a_change(centre, scale):
+    term = Column("table", "bili", centre, scale, "1")
+    assert change_words(BASIS, term)
+    assert choose_change(BASIS, term) >= 0
+
+
+@pytest.mark.parametrize(
+    ("feature", "words"),
+    [("cp=a=b", "a=b against 0"), ("bili=missing", "missing against recorded"), ("sex", "yes against no")],
+)
+def test_the_report_and_the_command_name_the_reference_level(feature, words):
+    assert change_words(BASIS, column("table", feature, flag=True)) == words
 
 
 def test_a_finding_in_a_window_is_yes_against_no_and_a_measurement_with_the_same_units_is_not():
