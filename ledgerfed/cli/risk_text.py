@@ -119,6 +119,7 @@ def ratio_lines(ratios: pd.DataFrame, basis: RiskBasis, level: float, top: int) 
     Intercepts are none.
     """
     from ledgerfed.results.risk.feature_words import change_words
+    from ledgerfed.results.risk.heading import odds_in_words
     from ledgerfed.results.risk.odds_ratios import OddsRatio, in_round_steps
 
     terms = ratios[(ratios["modality"] != "") & ratios["odds_ratio"].notna()]
@@ -141,7 +142,10 @@ def ratio_lines(ratios: pd.DataFrame, basis: RiskBasis, level: float, top: int) 
     )
     if (terms["shrinkage"] > 0).any():
         shown = shown.assign(shrinkage=first["shrinkage"])
-    return [f"the certified model's odds ratios, {which}:", *table_lines(shown), FOR_INFERENCE]
+    lines = [f"the certified model's odds ratios, {which}:", *table_lines(shown)]
+    if basis.parts > 1:
+        lines.append(f"these are odds ratios of {odds_in_words(basis)}")
+    return [*lines, FOR_INFERENCE]
 
 
 def counted_lines(cases: pd.DataFrame) -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from markupsafe import Markup
 
-from ledgerfed.report.figures import svg_of
+from ledgerfed.report.figures import phone_svg_of, svg_of
 from ledgerfed.report.risk_sections import templates
 from ledgerfed.results.study import SIZES
 from ledgerfed.results.value import MOST_ROWS, NOT_FINISHED, Results
@@ -20,6 +20,7 @@ def result_sections(results: Results) -> Markup:
             sizes=SIZES,
             not_finished=NOT_FINISHED,
             svg_of=svg_of,
+            phone_svg_of=phone_svg_of,
             most=MOST_ROWS,
         )
     )

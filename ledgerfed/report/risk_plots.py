@@ -75,12 +75,10 @@ def strongest(terms: Sequence[OddsRatio]) -> list[OddsRatio]:
     return sorted(features[:STRONGEST], key=lambda term: -term.odds_ratio)
 
 
-def forest_plot(
-    terms: Sequence[OddsRatio], *, words: Mapping[tuple[str, str], str] | None = None, on_page: bool = False
-) -> Markup:
+def forest_plot(terms: Sequence[OddsRatio], *, words: Mapping[tuple[str, str], str] | None = None) -> Markup:
     """Return odds ratios with their intervals, if known; any `words` are labels, by modality and feature.
 
-    `on_page`, the plot for phones follows it.
+    The plot for phones follows it.
     """
     has_intervals = not any(isnan(term.lower) for term in terms)
     estimates = []
@@ -96,7 +94,7 @@ def forest_plot(
         of_ratios=True,
     )
     plot = draw_forest(figure, has_intervals=has_intervals)
-    return plot + phone_svg_of(replace(figure, x_title="odds ratio")) if on_page else plot
+    return plot + phone_svg_of(replace(figure, x_title="odds ratio"))
 
 
 def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Markup:

@@ -28,7 +28,7 @@ from ledgerfed.report.prose import continued, nested, prose, sentence
 from ledgerfed.results.risk.defence_notes import is_grave, notes_on
 from ledgerfed.results.risk.feature_words import change_words, term_words
 from ledgerfed.results.risk.figures import NOISY, UNREPORTED, RiskFigures, modality_use
-from ledgerfed.results.risk.heading import ABOUT_CASES, horizon_in_words
+from ledgerfed.results.risk.heading import ABOUT_CASES, horizon_in_words, odds_in_words, span_of_fit
 from ledgerfed.results.risk.odds_ratios import in_round_steps
 from ledgerfed.results.sums import SumFigures, given_up_words, verified_words
 
@@ -86,6 +86,8 @@ def risk_sections(
             changes={key: change_words(basis, column) for key, column in columns.items()},
             meanings=_explain_names(basis, is_in_words=reader is not None),
             about_cases=ABOUT_CASES,
+            odds_of=reader.name(odds_in_words(basis)) if reader else odds_in_words(basis),
+            span_of_fit=span_of_fit(basis),
             unreported=UNREPORTED,
             noisy=NOISY,
             figure_link=figure_link,

@@ -19,13 +19,12 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.replay.words import Names
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.report.risk_sections import predicted
 from ledgerfed.results.network.checks import gaps_in_checks, setting_lines, warnings_of
 from ledgerfed.results.network.credit import cautions
 from ledgerfed.results.risk.defence_notes import is_grave, notes_on
-from ledgerfed.results.risk.feature_words import term_words
+from ledgerfed.results.risk.feature_words import change_words, term_words
 from ledgerfed.results.risk.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
-from ledgerfed.results.risk.heading import certified_heading, units_in_words
+from ledgerfed.results.risk.heading import certified_heading, odds_in_words, units_in_words
 from ledgerfed.results.risk.odds_ratios import OddsRatio, in_round_steps
 from ledgerfed.results.value import Estimate, ForestPlot, Grid, Results, Table
 
@@ -102,6 +101,7 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
     with_intervals.sort(key=lambda term: -abs(term.coefficient / term.std_error))
     clearest = with_intervals[:MOST_ESTIMATES]
     words = {(column.modality, column.label): term_words(basis, column) for column in basis.columns}
+    changes = {(column.modality, column.label): change_words(basis, column) for column in basis.columns}
     estimates = [
         Estimate(words[term.modality, term.feature], term.odds_ratio, term.lower, term.upper)
         for term in clearest
@@ -114,12 +114,15 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
         of_ratios=True,
     )
     return Table.of_records(
-        (term.document() | _as_shown(restated) for term, restated in zip(terms, shown, strict=True)),
+        (
+            term.document() | _as_shown(restated, changes.get((term.modality, term.feature), ""))
+            for term, restated in zip(terms, shown, strict=True)
+        ),
         name=ODDS_RATIOS_TABLE,
         heading="Odds ratios",
         title=compose(
             "Odds ratios of {}{} (certified model)",
-            predicted(basis),
+            odds_in_words(basis),
             ", with 95 % intervals" if clearest else Wording(", with 95 % intervals"),
         ),
         notes=(
@@ -132,13 +135,14 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
     )
 
 
-def _as_shown(term: OddsRatio) -> dict[str, float]:
+def _as_shown(term: OddsRatio, change: str) -> dict[str, float | str]:
     """Return the further columns of CSV and JSON that have the figures of the page, with all digits."""
     return {
         "shown_per": term.per,
         "shown_odds_ratio": term.odds_ratio,
         "shown_lower": term.lower,
         "shown_upper": term.upper,
+        "shown_for": str(change).replace("+ ", "per "),  # a spreadsheet reads a leading plus as a formula
     }
 
 

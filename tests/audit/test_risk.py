@@ -152,7 +152,7 @@ def test_the_page_shows_every_figure_and_says_what_they_are(report):
     lactate = report.risk.terms[0]
     for_two = (ratio ** (2 / lactate.per) for ratio in (lactate.odds_ratio, lactate.lower, lactate.upper))
     figures = "{:.2f} ({:.2f}\xa0to\xa0{:.2f})".format(*for_two), f"{lactate.shrinkage:.0%}"
-    assert ["labs", "lactate.last", "+ 2", *figures] in rows
+    assert ["labs: lactate.last", "+ 2", *figures] in rows
     assert "because their updates were rejected or did not arrive: Flipper." in text
     assert {*NAMES[:4]} <= {label.text for label in root.iter("text")}
     assert root.find(".//b") is None

@@ -17,6 +17,10 @@ from ledgerfed.report.page import report_page
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 NAMES = ("north", "south", "east", "Universitätsklinikum_" * 3)
 MARKUP = '<img src="x" onerror="document.title = 1"><h1>Verified</h1> https://example.org/' + "x" * 90
+CUT_RESULTS = """
+return [...document.querySelectorAll("figure .wide, .wide[aria-label$='odds ratios']")]
+  .filter(box => box.scrollWidth > box.clientWidth).map(box => box.textContent.slice(0, 40))
+"""
 
 
 def chartered():
@@ -65,5 +69,6 @@ def test_no_report_is_wider_than_the_screen(browser, verify, tmp_path, history):
             "return [...document.querySelectorAll('.acts, .claims, .members, .rules')].map(t => t.parentNode)"
         )
         assert not browser.execute_script(f"{scrolled}.filter(box => box.scrollWidth > box.clientWidth)")
+        assert browser.execute_script(CUT_RESULTS) == []
         assert browser.execute_script("return document.querySelectorAll('h1, img, script').length") == 1
     assert (MARKUP in browser.find_element("tag name", "body").text) == (history is chartered)

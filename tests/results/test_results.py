@@ -31,7 +31,7 @@ def test_text_stays_text_in_terminal_page_figures_and_csv():
     forest = ForestPlot(title=TEXT, x_title=TEXT, estimates=[Estimate(TEXT, 2.0, 1.0, None)], of_ratios=True)
     found = table([[TEXT, 1]], name=TEXT, title=TEXT, notes=[TEXT], figures=[curves, forest])
     page = ElementTree.fromstring(f"<main>{result_sections(Results(tables=[found]))}</main>")
-    assert (len([*page.iter("svg")]), [*page.iter("script")]) == (2, [])
+    assert (len(page.findall(".//svg[@class='plot']")), [*page.iter("script")]) == (2, [])
     assert "\x1b" not in "".join(found.lines())
     assert csv_of(found).splitlines()[1].startswith("'=")
 

@@ -15,7 +15,11 @@ from benchmarks.controls import alike, claims, intervals, logs, noise, other_mod
 from benchmarks.controls.draws import mean_at_most, share_at_least, share_at_most
 from benchmarks.controls.layouts import LAYOUTS, draw_studies, early_deaths, machine_runs, one_row
 from benchmarks.limits import FAILS, HOLDS
+from ledgerfed.cli.risk_text import ratio_lines
+from ledgerfed.report.scheme_results import odds_ratio_table
+from ledgerfed.results.risk.figures import RiskRound
 from ledgerfed.results.risk.heading import certified_heading
+from ledgerfed.results.risk.odds_ratios import OddsRatio
 from ledgerfed.tasks.risk.model.measures.validation import validation
 from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
 from ledgerfed.tasks.risk.model.privacy.masking import masked_design
@@ -184,10 +188,22 @@ def test_the_readmes_clinics_all_count_in_full(tmp_path, monkeypatch):
     assert (cases.counted.tolist(), {*cases.why}) == ([39] * 8, {""})
 
 
+def test_odds_ratios_with_a_horizon_are_of_the_hazard_and_a_fit_counts_all_follow_up(survival):
+    table, fed = survival
+    terms = fed.coefficients()
+    of_hazard = f"ratios of the hazard of “{fed.basis.outcome}” in each of 4 intervals that together span 190"
+    ratios = [OddsRatio(**row) for row in terms.to_dict("records")]
+    assert of_hazard in odds_ratio_table(fed.basis, ratios, ()).title
+    assert of_hazard in "\n".join(ratio_lines(terms, fed.basis, 95, 20))
+    fit = fed.trained.rounds.decided[-1].fit
+    assert fit.events > (table.y.eq(1) & (table.ds <= 190)).sum()
+    assert f"with {fit.events} events over all follow-up" in RiskRound(1, fit, {}).describe_size(fed.basis)
+
+
 def test_a_certified_heading_counts_patients_and_the_events_within_the_horizon(survival):
     table, fed = survival
     events, last = int((table.y.eq(1) & (table.ds <= 190)).sum()), fed.trained.rounds.decided[-1]
-    assert f"({events} events) in 240 subjects" in certified_heading(fed.basis, [last])
+    assert f"({events} events within that time) in 240 subjects" in certified_heading(fed.basis, [last])
     first, *others = last.verdicts
     with_few = replace(first, measures=tuple(one for one in first.measures if one[0] != "early_events"))
     assert "(at least " in certified_heading(fed.basis, [replace(last, verdicts=(with_few, *others))])

@@ -22,6 +22,7 @@ def frame_of(config: FederationConfig | None, contract: str) -> dict[str, Any]:
         "contract": contract,
         "consortium": config is not None and config.task_name == CONSORTIUM,
         "risk_of": predicted(config.risk) if config and config.task_name == RISK and config.risk else None,
+        "risk_basis": config.risk if config else None,
         "trains": Design((config,)).subject if config and config.network else None,
         "earns": config is not None and config.gates.step_memory > 0,
         "plug_in": config.plug_in if config else None,

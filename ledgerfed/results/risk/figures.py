@@ -28,7 +28,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.results.risk.defence_notes import member_rows, notes_on
 from ledgerfed.results.risk.defences import Defences
-from ledgerfed.results.risk.heading import ABOUT_CASES
+from ledgerfed.results.risk.heading import ABOUT_CASES, span_of_fit
 from ledgerfed.results.risk.odds_ratios import OddsRatio, odds_ratios
 from ledgerfed.results.risk.reported import LEVEL, PooledValidation, pooled_validation
 
@@ -83,10 +83,10 @@ class RiskRound:
         """
         return self.fit.information is not None
 
-    @property
-    def size(self) -> str:
-        """The fit's cases in a sentence, after their subjects where all members declare these."""
-        cases = f"{self.fit.cases:,} cases with {'about ' if self.hidden else ''}{self.fit.events:,} events"
+    def describe_size(self, basis: RiskBasis | None) -> str:
+        """Return the fit's cases in a sentence, after their subjects where all members declare these."""
+        events = f"{'about ' if self.hidden else ''}{self.fit.events:,} events{span_of_fit(basis)}"
+        cases = f"{self.fit.cases:,} cases with {events}"
         declared = [summary.patients for summary in self.summaries.values() if summary.patients is not None]
         if declared and len(declared) == len(self.summaries):
             cases = f"{sum(declared):,} subjects, who give {cases}"

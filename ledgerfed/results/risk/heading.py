@@ -93,7 +93,8 @@ def certified_heading(
         return risk_heading(
             basis, event, events=fit.events, cases=fit.cases, time_unit=times, may_have_noise=is_hidden
         )
-    events = _pluralize(sum(measures.get(EARLY_EVENTS, 0) for measures in declared), "event")
+    early_events = sum(measures.get(EARLY_EVENTS, 0) for measures in declared)
+    events = f"{_pluralize(early_events, 'event')} within that time"
     if not all(EARLY_EVENTS in measures for measures in declared):  # a member does not declare a few
         events = f"at least {events}"
     patients = sum(measures[PATIENTS] for measures in declared)
@@ -124,6 +125,22 @@ def horizon_in_words(basis: RiskBasis, time_unit: str = "") -> str:
     if time_unit:
         return f"{basis.horizon} {time_unit}"
     return Wording(f"{basis.horizon} time units", basis.horizon, UnitOf("ds", otherwise="time units"))
+
+
+def odds_in_words(basis: RiskBasis) -> str:
+    """Return what a model's odds are those of, to follow "odds ratios of"."""
+    outcome = column_name(basis.outcome)
+    if not basis.horizon:
+        return compose("the outcome “{}”", outcome)
+    if basis.parts == 1:
+        return compose("“{}” within {}", outcome, horizon_in_words(basis))
+    template = "the hazard of “{}” in each of {} intervals that together span {}"
+    return compose(template, outcome, basis.parts, horizon_in_words(basis))
+
+
+def span_of_fit(basis: RiskBasis | None) -> str:
+    """Return what follows a fit's number of events: with a horizon, it also counts those after the first."""
+    return " over all follow-up" if basis is not None and basis.horizon else ""
 
 
 def _sentence(basis: RiskBasis, event: str, counts: str, time_unit: str) -> Wording:

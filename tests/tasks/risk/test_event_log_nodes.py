@@ -74,7 +74,7 @@ def test_a_member_gets_the_risk_at_entry_and_later_and_weighted_figures(top):
 def test_the_first_line_counts_patients_and_both_verifiers_replay_the_rounds(top):
     early = (STUDY.log.y.eq(1) & (np.ceil(STUDY.log.ds) <= 100)).sum()
     heading = called("results", "--dir", str(top / "m1"), "--json").document["heading"]
-    assert f"({early} events) in 1,600 subjects" in heading
+    assert f"({early} events within that time) in 1,600 subjects" in heading
     called("audit", "export", "--dir", str(top / "m1"), "--output", str(top / "bundle.zip"))
     assert called("audit", "verify", str(top / "bundle.zip"), "--json").document["passed"]
     assert "FAIL" not in {status for status, _ in second_verifier().verify(top / "bundle.zip")}
