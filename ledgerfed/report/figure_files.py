@@ -22,10 +22,13 @@ _Line = list[tuple[int, str]]
 """The texts of one line, each with its distance from the margin."""
 
 
-def figure_file(sections: str, name: str, notes: Sequence[str] = (), grid: Grid | None = None) -> bytes:
+def figure_file(
+    sections: str, name: str, notes: Sequence[str] = (), grid: Grid | None = None, *, heading: str = ""
+) -> bytes:
     """Return the figure of this name in a page's sections, on white and below its title.
 
-    Below it stand any `grid`, such as the numbers at risk, and then its caption and the `notes`.
+    A `heading` replaces that title, for a plot whose page says elsewhere what it is of.
+    Below the plot stand any `grid`, such as the numbers at risk, and then its caption and the `notes`.
 
     Raises:
         NotFoundError: the sections have no such figure.
@@ -35,6 +38,7 @@ def figure_file(sections: str, name: str, notes: Sequence[str] = (), grid: Grid 
         raise NotFoundError(f"no figure {name!r:.80} is released; the page links the figures that there are")
     (plot, *_), caption = figures[name]
     title, *shapes = plot
+    title.text = visible(heading) or title.text
     width, height = map(int, plot.attrib["viewBox"].split()[2:])
     room = width - 2 * _MARGIN
     description = " ".join("".join(caption.itertext()).split())

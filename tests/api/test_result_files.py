@@ -103,6 +103,21 @@ def test_every_role_gets_the_figures_and_the_document_of_a_readers_pages(site, s
         assert text.index("Life table of survival") > text.index("hazard ratio")
 
 
+def test_every_download_names_its_study_and_a_file_of_odds_ratios_its_outcome(site):
+    pages = "/studies/sepsis/results", "/studies/sepsis/model"
+    endings = ".svg", ".csv", "results.html", "/export"
+    files = {}
+    for link in {link for page in pages for link in links(site.custodian, page, endings)}:
+        answer = site.custodian.get(link)
+        files[answer.headers["content-disposition"].split('"')[1]] = answer.text
+    assert [name for name in files if not name.startswith("sepsis-")] == []
+    assert {"sepsis-results.html", "sepsis-odds-ratios.csv"} <= files.keys()
+    plots = [text for name, text in files.items() if re.fullmatch(r"sepsis-odds-ratios.*\.svg", name)]
+    assert plots != []
+    for plot in plots:
+        assert re.match(r"Odds ratios of .*“.+”", ElementTree.fromstring(plot).findtext("{*}title"))
+
+
 def test_a_curves_file_has_its_numbers_at_risk_and_its_notes(site):
     page = "/studies/trial/results"
     file = next(link for link in links(site.reader, page, ".svg") if "/survival/" in link)
@@ -135,7 +150,7 @@ def test_a_held_or_refused_result_is_in_no_file_of_any_role(tmp_path):
             for role, client in people.items():
                 assert [client.get(file).status_code for file in files] == statuses, role
                 text = client.get(document).text
-                assert (text.count("<svg"), text.count("No result")) == (
+                assert (text.count('<svg class="plot"'), text.count("No result")) == (
                     statuses.count(200),
                     statuses.count(404),
                 )
@@ -197,10 +212,11 @@ def test_a_researcher_downloads_in_a_browser(tmp_path):
             "Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(saved)}
         )
         for role, page, label, file in (
-            ("researcher", "trial/results", "as PDF", "results.pdf"),
-            ("researcher", "check/results", "as HTML", "results.html"),
-            ("researcher", "sepsis/model", "Download as SVG", "odds-ratios.svg"),
-            ("researcher", "sepsis/model", "Download the model", "model-round-*.json"),
+            ("researcher", "trial/results", "as PDF", "trial-results.pdf"),
+            ("researcher", "check/results", "as HTML", "check-results.html"),
+            ("researcher", "sepsis/model", "Download as SVG", "sepsis-odds-ratios-round-*.svg"),
+            ("researcher", "trial/results", "Download as CSV", "trial-*.csv"),
+            ("researcher", "sepsis/model", "Download the model", "sepsis-model-round-*.json"),
         ):
             options = "--all-studies", *ROLES[role], "--json", "--dir", str(home)
             issued = called("key", "reader", label.replace(" ", "-"), *options)
@@ -215,6 +231,6 @@ def test_a_researcher_downloads_in_a_browser(tmp_path):
             assert browser.execute_script(OVERLAPS) == []
             browser.press(label)
             until(lambda file=file: [*saved.glob(file)])
-        browser.get((saved / "odds-ratios.svg").as_uri())
+        browser.get(next(saved.glob("*.svg")).as_uri())
         assert browser.execute_script("return document.querySelectorAll('circle').length") > 0
         assert browser.execute_script(OVERLAPS) == []

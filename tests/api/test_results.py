@@ -133,7 +133,7 @@ def test_hostile_names_stay_text_and_their_tables_can_be_reached(serve):
     for one in client.get(f"{path}/results").json()["items"]:
         assert client.get(f"{path}/results/{one['id']}").json()["result"] == one
         file = client.get(f"{path}/results/{one['id']}.csv")
-        assert file.headers["content-disposition"].endswith(f"''{quote(one['id'])}.csv")
+        assert file.headers["content-disposition"].rstrip('"').endswith(f"-{quote(one['id'])}.csv")
         assert file.headers["content-type"] == "text/csv; charset=utf-8"
 
 

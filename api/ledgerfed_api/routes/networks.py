@@ -21,7 +21,7 @@ from ledgerfed.protocol.model import decode_model
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.results.network.checks import warning_document
 from ledgerfed_api.networks import design_of, harm_check, has_weights, require_network, training_finish
-from ledgerfed_api.replies import reply_live
+from ledgerfed_api.replies import reply_live, saved_as
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
 from ledgerfed_api.schemas import Exemption, HarmWarning, Network, NetworkAnswer, NetworkFinish
 
@@ -73,8 +73,9 @@ def get_weights(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Re
                 f"the shards of round {record.number} are not here; `ledgerfed audit verify BUNDLE --weights "
                 f"model.safetensors --round {record.number}` computes them from an audit bundle"
             )
+        saved = view.download_name(f"round-{record.number}.safetensors")
     headers = {
-        "Content-Disposition": f'attachment; filename="round-{record.number}.safetensors"',
+        **saved_as(saved),
         "ETag": f'"{to_hex(record.model)}.{record.number}"',
         "Cache-Control": "no-cache",
     }

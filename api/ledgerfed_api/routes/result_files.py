@@ -13,21 +13,23 @@ from __future__ import annotations
 
 from dataclasses import replace
 from typing import Annotated, Any, Final, Literal
-from urllib.parse import quote
 
 from fastapi import APIRouter, Path, Request
 from fastapi.responses import Response
 from markupsafe import Markup
 
+from ledgerfed.display.wording import compose
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.report.figure_files import figure_file
 from ledgerfed.report.page_reader import PageReader
 from ledgerfed.report.pdf.document import pdf_of
-from ledgerfed.report.risk_sections import risk_sections, templates
+from ledgerfed.report.risk_sections import predicted, risk_sections, templates
 from ledgerfed.report.scheme_results import ODDS_RATIOS_TABLE, ROUNDS_TABLE
 from ledgerfed.results.csv_tables import file_stems
 from ledgerfed.results.risk.figures import NO_DEVICE
+from ledgerfed.results.risk.heading import odds_in_words
+from ledgerfed.results.value import ForestPlot
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import risk_figures
 from ledgerfed_api.access import gets_whole_models
@@ -35,6 +37,7 @@ from ledgerfed_api.downloads import mark_shown
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.rendering import HEADERS, PageRoute
 from ledgerfed_api.pages.result_sections import page_sections
+from ledgerfed_api.replies import saved_as
 from ledgerfed_api.rights import Content
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
 from ledgerfed_api.routes.results import ResultId
@@ -67,6 +70,7 @@ def get_results_document(
         record, results, study = results_of(view, request, with_own=False)
         reader = replace(Page(view).reader(request), can_ask_it=False)
         name = view.newest_config().name
+        saved = view.download_name(f"results.{ending}")
         of_model = _render_model(view, record, reader) if view.risk else Markup()
     # The rounds belong to the audit, and the model's own sections have its odds ratios.
     left_out = () if study else (ROUNDS_TABLE, ODDS_RATIOS_TABLE)
@@ -81,7 +85,7 @@ def get_results_document(
         source=f"Computed with ledgerfed, as certified in round {record.number}.",
         sections=Markup(str(sections).replace("<details", '<details open=""')),  # users' text is escaped
     )
-    return _attach(pdf_of(page) if ending == "pdf" else page.encode(), "results", ending)
+    return _attach(pdf_of(page) if ending == "pdf" else page.encode(), saved)
 
 
 @router.get("/results/{result_id}/{name}.svg", summary="A result's figure", **_describe("results", "svg"))
@@ -95,17 +99,20 @@ def get_result_figure(
         _, certified, _ = results_of(view, request, with_own=False)
         results = certified if is_statistics else results_of(view, request, with_own=True)[1]
         reader = Page(view).reader(request)
-    stem, table = results.named(result_id)
+        stem, table = results.named(result_id)
+        # A figure that is named as its table needs the name only once.
+        saved = view.download_name(f"{stem}.svg" if name.casefold() == stem else f"{stem}-{name}.svg")
     if not table.rows:
         raise NotFoundError(table.why_empty)
     # Notes from the member's own rows belong only to a figure that is made of those rows too.
     table = next((shared for shared in certified.tables if shared.figures == table.figures), table)
     notes = [*map(reader.name, (table.basis, *table.notes, table.marking))]
     is_first = file_stems([figure.title for figure in table.figures])[:1] == [name]
-    file = figure_file(
-        page_sections(results, reader), f"{stem}/{name}", notes, table.summary if is_first else None
-    )
-    return _attach(file, f"{stem}-{name}", "svg")
+    # Only the table's title names the outcome of a forest plot.
+    heading = reader.name(table.title) if is_first and isinstance(table.figures[0], ForestPlot) else ""
+    summary = table.summary if is_first else None
+    file = figure_file(page_sections(results, reader), f"{stem}/{name}", notes, summary, heading=heading)
+    return _attach(file, saved)
 
 
 @router.get("/rounds/{round_id}/figures/{name}.svg", summary="A model's figure", **_describe("risk", "svg"))
@@ -114,9 +121,15 @@ def get_model_figure(
 ) -> Response:
     """One of the page `/model`: odds-ratios, roc, calibration, gain, steps or log-loss."""
     with desk.look(federation) as view:
-        risk_figures.require_risk(view)
-        sections = _render_model(view, view.round(round_id), Page(view).reader(request))
-    return _attach(figure_file(sections, name, [NO_DEVICE]), name, "svg")
+        basis, reader = risk_figures.require_risk(view), Page(view).reader(request)
+        record = view.round(round_id)
+        sections = _render_model(view, record, reader)
+        saved = view.download_name(f"{name}-round-{record.number}.svg")
+    if name == ODDS_RATIOS_TABLE:
+        heading = reader.name(compose("Odds ratios of {}", odds_in_words(basis)))
+        return _attach(figure_file(sections, name, [NO_DEVICE], heading=heading), saved)
+    subject = reader.name(compose("The model gives the risk of {}.", predicted(basis)))
+    return _attach(figure_file(sections, name, [subject, NO_DEVICE]), saved)
 
 
 @router.get("/rounds/{round_id}/export", summary="The risk model as a file", **_describe("risk", "json"))
@@ -131,10 +144,11 @@ def get_model_export(desk: DeskOf, federation: FederationId, round_id: RoundId, 
         basis = risk_figures.basis_of(view, record).cut_at(fit.limit or founding.limit)
         unlearned = risk_figures.defences_of(view, record).unlearned
         is_whole = gets_whole_models(request, view.store.directory)
+        saved = view.download_name(f"model-round-{record.number}.json")
     if is_whole:
         mark_shown(request.scope, Content.UPDATES)
     document = export_model(basis, model, fit, record.number, with_precision=is_whole, unlearned=unlearned)
-    return _attach(export_bytes(document), f"model-round-{record.number}", "json")
+    return _attach(export_bytes(document), saved)
 
 
 def _render_model(view: View, record: RoundRecord, reader: PageReader) -> Markup:
@@ -143,6 +157,5 @@ def _render_model(view: View, record: RoundRecord, reader: PageReader) -> Markup
     return risk_sections(figures, Page(view).name, reader=reader) if figures else Markup()
 
 
-def _attach(body: bytes, stem: str, ending: str) -> Response:
-    disposition = f"attachment; filename*=UTF-8''{quote(stem)}.{ending}"
-    return Response(body, 200, {**HEADERS, "Content-Disposition": disposition}, _KINDS[ending])
+def _attach(body: bytes, file_name: str) -> Response:
+    return Response(body, 200, {**HEADERS, **saved_as(file_name)}, _KINDS[file_name.rpartition(".")[2]])

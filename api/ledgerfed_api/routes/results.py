@@ -9,7 +9,6 @@ document.
 from __future__ import annotations
 
 from typing import Annotated
-from urllib.parse import quote
 
 from fastapi import APIRouter, Path, Request
 from fastapi.responses import Response
@@ -18,7 +17,7 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.results.csv_tables import csv_of
 from ledgerfed_api.backlog_notice import backlog_concern
 from ledgerfed_api.paging import WholeAsked, cut_in_order
-from ledgerfed_api.replies import reply_live
+from ledgerfed_api.replies import reply_live, saved_as
 from ledgerfed_api.result_schemas import Result, ResultAnswer, ResultList
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
 from ledgerfed_api.studies import awaited, results_of
@@ -70,11 +69,12 @@ def get_result_table(
     with desk.look(federation) as view:
         _, results, _ = results_of(view, request)
         stem, table = results.named(result_id)
+        saved = view.download_name(f"{stem}.csv")
     if not table.rows:
         raise NotFoundError(table.why_empty)
     headers = {
         "Cache-Control": "no-cache",
-        "Content-Disposition": f"attachment; filename*=UTF-8''{quote(stem)}.csv",
+        **saved_as(saved),
         "X-Content-Type-Options": "nosniff",
     }
     return Response(csv_of(table), 200, headers, "text/csv")
