@@ -134,5 +134,9 @@ def basis_of(result: AnalysisResult) -> str:
         at_least = "at least " if any(result.table.get("beyond", ())) else ""
         noun = "patients with an event" if are_repeated else "events"
         words += f", {at_least}{events:,} {noun}"
+        # A total that is rounded by itself would narrow the ranges of the groups' counts.
+        has_curves_by_group = len(result.table.get("edges", ())) > 1
+        if result.is_released and has_curves_by_group:
+            words += " (a sum of the groups' rounded counts)"
     words += "."
     return join(" ", [words, *(kind.describe_tests(result, result.analysis) if kind.describe_tests else ())])

@@ -23,7 +23,7 @@ def data_use(plan: AnalysisPlan) -> DataUse:
     """Return the codebook's columns, and the analyses."""
     joins = "" if plan.has_flags else ", and with its visits to join a patient's rows"
     table = f"one table, in all its rows (and its ids, only for this site's own record of patients{joins})"
-    table = Wording(table, "one table, in all its rows; any ids stay at this site")
+    table = Wording(table, "all rows of one table (any ids stay at this site), in these columns")
     labels = {variable.name: Label(title=variable.label or "") for variable in plan.variables}
     results = [Wording(words, plain_of(words, labels)) for words in map(analysis_in_words, plan.analyses)]
     shorts = chain([_kinds_in_words(plan)], repeat(""))  # the first short form speaks for all

@@ -8,7 +8,7 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.report.figures import svg_of
-from ledgerfed.results.statistics.tables import table_of
+from ledgerfed.results.statistics.tables import basis_of, table_of
 
 CENSORED, EVENT, COMPETING = range(3)
 
@@ -19,6 +19,13 @@ def study_of(*groups):
     rows = pd.DataFrame(cells, columns=["arm", "days", "fate"])
     rows = rows.assign(own=rows.fate == EVENT, other=rows.fate == COMPETING, site=rows.index % 4)
     return lf.simulate_statistics(rows.assign(weight=1 + np.sqrt(rows.index % 7)), "site")
+
+
+def test_a_released_total_of_events_says_that_it_adds_rounded_counts():
+    group = [(18, 30, EVENT), (30, 400, CENSORED)]
+    exact = study_of(group, group).kaplan_meier("days", "own", by="arm", times=[100, 365])
+    assert " 36 events." in basis_of(exact._shown)
+    assert " 30 events (a sum of the groups' rounded counts)." in basis_of(exact.release()._shown)
 
 
 @pytest.mark.threat("T6")
