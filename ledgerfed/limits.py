@@ -1,4 +1,4 @@
-"""The largest tables and simulations, in Python and on the command line (docs/reference/limits.md)."""
+"""The largest tables and simulations, in Python and on the command line (docs/start/limits.md)."""
 
 from __future__ import annotations
 

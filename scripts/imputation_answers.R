@@ -3,7 +3,7 @@
 #
 #     Rscript scripts/imputation_answers.R
 
-page <- paste(readLines("docs/how-to/statistics.md"), collapse = "\n")
+page <- paste(readLines("docs/tasks/statistics.md"), collapse = "\n")
 code <- parse(text = sub("(?s).*## Impute missing values.*?```r\n(.*?)```.*", "\\1", page, perl = TRUE))
 
 rows <- with(survival::pbc, data.frame(id, age, bili, copper, dead = as.integer(status == 2)))

@@ -1,4 +1,4 @@
-"""Writes docs/reference/commands.md, settings.md and rights.md from the program.
+"""Writes docs/interfaces/commands.md, settings.md and rights.md from the program.
 
 `python scripts/reference_page.py` writes the pages; a test compares them.
 """
@@ -33,7 +33,7 @@ from ledgerfed.sdk.task_options import HEADINGS, built_in
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 ROOT: Final = Path(__file__).resolve().parents[1]
-PAGE: Final = ROOT / "docs" / "reference" / "commands.md"
+PAGE: Final = ROOT / "docs" / "interfaces" / "commands.md"
 SETTINGS_PAGE: Final = PAGE.with_name("settings.md")
 RIGHTS_PAGE: Final = PAGE.with_name("rights.md")
 RIGHTS_HEAD: Final = """\
@@ -47,7 +47,7 @@ predictions only as a bearer token. [Who may read](rest.md#who-may-read) explain
 strangers get.
 
 *Site* means only where the node has a `site.toml`. On every node, some results wait for \
-[a custodian's release](../how-to/output-checking.md), unless the key is exact.
+[a custodian's release](../operate/disclosure.md), unless the key is exact.
 """
 WIDTH: Final = 80
 """The columns of an example."""
@@ -88,7 +88,7 @@ ENVIRONMENT: Final = """
 | `LEDGERFED_FEDERATION` | serve this federation only: chain id, a colon, the contract's address |
 | `LEDGERFED_FINALITY` | which blocks count as final: a number of blocks, `safe` or `finalized` |
 | `LEDGERFED_MODEL` | a file with a model of your own that takes part in forecasts \
-([how](models.md#a-model-of-your-own)) |
+([how](../tasks/forecasts-reference.md#a-model-of-your-own)) |
 | `LEDGERFED_NETWORKS` | the folder of downloaded image networks |
 | `LEDGERFED_ORIGINS` | sites whose scripts may read the API in a browser, with commas between them |
 | `LEDGERFED_PRETRAINED` | the weights of Chronos-2; empty: forecast without it |

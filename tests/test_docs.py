@@ -115,9 +115,9 @@ def test_what_is_not_of_the_repository_is_left_alone(tmp_path):
 
 def test_only_the_pages_about_upgrades_may_say_that_a_module_is_gone(tmp_path):
     text = "`consensus.lost`\n`consensus.old` is gone."
-    project = small_project(tmp_path, **{"docs/how-to/upgrading.md": text, "docs/page.md": text})
+    project = small_project(tmp_path, **{"docs/operate/upgrade.md": text, "docs/page.md": text})
     assert len(project.faults_of_page("docs/page.md")) == 2
-    [fault] = project.faults_of_page("docs/how-to/upgrading.md")
+    [fault] = project.faults_of_page("docs/operate/upgrade.md")
     assert "consensus.lost" in fault
 
 

@@ -42,7 +42,7 @@ def test_the_page_is_short_and_about_today():
 def test_the_first_screen_says_what_the_system_is():
     first_screen = README.split("\n## ")[0].lower()
     terms = ["local ar, arma", "state-space", "contract on a devnet", "hashes and reputation", "fastapi"]
-    terms += ["consensus on verified updates", "a ring", "gossip", "(docs/how-to/check-with-web3.md)"]
+    terms += ["consensus on verified updates", "a ring", "gossip", "(docs/trust/web3.md)"]
     assert [term for term in terms if term not in first_screen] == []
 
 
@@ -94,7 +94,7 @@ def test_each_python_block_runs_by_itself(tmp_path, monkeypatch):
 def test_the_guides_neuron_learns_from_the_readmes_table(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     runpy.run_path(str(ROOT / "examples" / "tables.py"))
-    guide = (ROOT / "docs/how-to/networks.md").read_text("utf-8")
+    guide = (ROOT / "docs/tasks/networks.md").read_text("utf-8")
     (code,) = (code for code in blocks("python", guide) if "class Clinic" in code)
     network = {}
     exec(code, network)

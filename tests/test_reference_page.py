@@ -1,4 +1,4 @@
-"""docs/reference/commands.md has what the program says of itself."""
+"""docs/interfaces/commands.md has what the program says of itself."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Every threat has a test, every marker a threat, and docs/reference/threat-tests.md says which."""
+"""Every threat has a test, every marker a threat, and docs/trust/threat-tests.md says which."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The prose of the README and the docs uses the field's terms, as docs/reference/glossary.md lists them.
+"""The prose of the README and the docs uses the field's terms, as docs/start/glossary.md lists them.
 
 Code and quoted output may keep a released spelling, and decision records keep the words of their time.
 Words with a second sense, such as "alone" or the "band" of a spectrum, are checked only in fixed phrases.

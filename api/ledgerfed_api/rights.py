@@ -1,7 +1,7 @@
 """The table of rights: who gets which kind of content.
 
 `route_contents` says what each route gives, `guard` refuses by this table, and `downloads` records by it.
-`scripts/reference_page.py` prints it as docs/reference/rights.md.
+`scripts/reference_page.py` prints it as docs/interfaces/rights.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 # docker build --file docs/deployment/Dockerfile --tag ledgerfed .
 FROM python:3.14.8-slim-bookworm
-# demo, extras or torch: see docs/how-to/deployment.md.
+# demo, extras or torch: see docs/operate/deploy.md.
 ARG LOCK=demo
 WORKDIR /src
 COPY requirements/build.txt requirements/${LOCK}.txt requirements/

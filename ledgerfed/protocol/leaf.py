@@ -6,7 +6,7 @@ hashes are the leaves of a Merkle tree, whose root is written to the chain. Then
 payload, with the round, the member, the base model and a secret salt.
 
 The hash covers chain, contract, round and member, so a leaf that is copied from another member, or replayed
-from another round or federation, cannot be opened (threats N1, N2 and N9 in docs/reference/threats.md).
+from another round or federation, cannot be opened (threats N1, N2 and N9 in docs/trust/threat-table.md).
 """
 
 from __future__ import annotations

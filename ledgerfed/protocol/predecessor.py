@@ -1,6 +1,6 @@
 """The federation that another one continues on a new contract, and what it hands over.
 
-See docs/how-to/upgrading.md.
+See docs/operate/upgrade.md.
 """
 
 from __future__ import annotations

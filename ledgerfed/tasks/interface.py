@@ -1,4 +1,4 @@
-"""The public names that a task in another package is written against (docs/how-to/plug-ins.md)."""
+"""The public names that a task in another package is written against (docs/interfaces/plug-ins.md)."""
 
 from ledgerfed.membership.data_use import DataUse, Patients, Read, Role, Roles, WithdrawalEffect
 from ledgerfed.membership.founder_file import Founder

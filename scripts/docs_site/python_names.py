@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from mkdocs.structure.pages import Page
 
-PAGE: Final = "reference/python-names.md"
+PAGE: Final = "interfaces/python-names.md"
 ROOT: Final = Path(__file__).parents[2]
 STUB: Final = ROOT / "ledgerfed" / "__init__.pyi"
 

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 type Json = Mapping[str, Any]
 
-PAGE: Final = "reference/rest-fields.md"
+PAGE: Final = "interfaces/rest-fields.md"
 DOCUMENT: Final = Path(__file__).parents[2] / "api" / "ledgerfed_api" / "openapi.json"
 BOUNDS: Final = {"minimum": "≥", "exclusiveMinimum": ">", "maximum": "≤", "exclusiveMaximum": "<"}
 

@@ -1,4 +1,4 @@
-"""The program of docs/how-to/check-with-web3.md and the README's query, on the demo's chain and server."""
+"""The program of docs/trust/web3.md and the README's query, on the demo's chain and server."""
 
 import re
 import shlex
@@ -22,7 +22,7 @@ from ledgerfed.transport.tunnel.session import session_at
 
 pytestmark = pytest.mark.ci
 ROOT = Path(__file__).parents[2]
-PAGE = (ROOT / "docs/how-to/check-with-web3.md").read_text("utf-8")
+PAGE = (ROOT / "docs/trust/web3.md").read_text("utf-8")
 
 
 def blocks(language):

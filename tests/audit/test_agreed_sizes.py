@@ -65,5 +65,5 @@ def test_the_report_has_the_sizes_and_names_one_that_the_owner_changed_alone(ver
 
 
 def test_the_manual_has_the_reports_table_of_what_passes():
-    page = (Path(__file__).parents[2] / "docs" / "explanation" / "reputation.md").read_text("utf-8")
+    page = (Path(__file__).parents[2] / "docs" / "tasks" / "networks-reference.md").read_text("utf-8")
     assert "\n".join(f"| {' | '.join(row)} |" for row in PASSING) in page

@@ -1,4 +1,4 @@
-"""docs/reference/devnet.md says what is served, and no other."""
+"""docs/interfaces/devnet.md says what is served, and no other."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from chain_devnet.rpc import tracing as rpc_tracing
 from chain_devnet.rpc.reference import method_table, renewed
 from chain_devnet.web import MAX_BODY_BYTES
 
-PAGE = Path(__file__).parents[2] / "docs" / "reference" / "devnet.md"
+PAGE = Path(__file__).parents[2] / "docs" / "interfaces" / "devnet.md"
 MIB = 1024 * 1024
 MINUTES = filters.IDLE_SECONDS / 60
 
 
 def test_the_table_of_methods_is_the_one_that_the_methods_make() -> None:
     page = PAGE.read_text("utf-8")
-    assert page == renewed(page), "run: python -m chain_devnet.rpc.reference docs/reference/devnet.md"
+    assert page == renewed(page), "run: python -m chain_devnet.rpc.reference docs/interfaces/devnet.md"
     for name in (*dispatch.METHODS, *dispatch.SESSION_METHODS):
         assert f"`{name}`" in method_table()
 

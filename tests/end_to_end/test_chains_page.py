@@ -1,4 +1,4 @@
-"""docs/how-to/chains.md: every command of the page runs, in order, in one shell."""
+"""docs/operate/chains.md: every command of the page runs, in order, in one shell."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from support.chain.client_programs import foundry_program
 from support.harness.command_line import commands_of, run_in_shell
 from support.harness.ports import reserved_port
 
-PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "chains.md"
+PAGE = Path(__file__).parents[2] / "docs" / "operate" / "chains.md"
 BLOCK_TIME = "0.3"
 
 

@@ -1,4 +1,4 @@
-"""docs/tutorial/clients.md: four nodes train a NumPyClient and the Transformer by the page's commands."""
+"""docs/tutorial/network.md: four nodes train a NumPyClient and the Transformer by the page's commands."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     install(made, "flower/bin/python", f"env -u PYTHONPATH {os.environ['LEDGERFED_FLOWER_PYTHON']}")
     without = 'import sys; sys.modules.update(dict.fromkeys(["torch", "flwr", "safetensors"]))'
     install(made, "auditor/bin/ledgerfed", f"{sys.executable} -c '{without}; {MAIN}'")
-    lines = commands_of(DOCS / "tutorial" / "clients.md").splitlines(keepends=True)
+    lines = commands_of(DOCS / "tutorial" / "network.md").splitlines(keepends=True)
     script = "".join(line for line in lines if " -m venv " not in line)
     script = waiting_for_nodes(script, 4)
     for study, command in (("digits", "ledgerfed models\n"), ("visits", "ledgerfed forecast")):

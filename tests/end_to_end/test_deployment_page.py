@@ -1,4 +1,4 @@
-"""docs/how-to/deployment.md: its commands on six machines, which reach each other by name, over TLS.
+"""docs/operate/deploy.md: its commands on six machines, which reach each other by name, over TLS.
 
 The machines are network namespaces (Linux, iproute2). Small programs play the parts of `sudo` and systemd:
 they run what the unit file says.
@@ -24,7 +24,7 @@ from support.harness.waiting import until
 import ledgerfed as lf
 from benchmarks.statistics.statistics_reference import pooled_glm
 
-PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "deployment.md"
+PAGE = Path(__file__).parents[2] / "docs" / "operate" / "deploy.md"
 UNIT = PAGE.parents[1] / "deployment" / "ledgerfed.service"
 PARTNERS = ("south", "east", "west")
 MACHINES = ("relay", "north", *PARTNERS, "centre")

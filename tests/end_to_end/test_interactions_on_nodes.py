@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(120
 
 @pytest.mark.parametrize("mode", ["--privacy open --publish-units", ""], ids=["open", "secure"])
 def test_both_verifiers_replay_a_model_with_rules_on_disjoint_modalities(tmp_path, mode):
-    page = commands_of(DOCS / "tutorial" / "modalities.md")
+    page = commands_of(DOCS / "tutorial" / "risk.md")
     page = page.replace("--purpose", f"--interactions {mode} --purpose")
     script = page.replace("ledgerfed predict", until_said(" converged ", 4, 4) + "ledgerfed predict", 1)
     python = f'python() {{ {shlex.quote(sys.executable)} "$@"; }}\n'

@@ -21,7 +21,7 @@ import pytest
 from support.harness.command_line import run_in_shell
 
 ROOT = Path(__file__).parents[2]
-GUIDE = (ROOT / "docs/how-to/deployment.md").read_text("utf-8")
+GUIDE = (ROOT / "docs/operate/deploy.md").read_text("utf-8")
 DOCKER = """
 mounted() {{ (. ./.env; cd "{volume}"; "$@"); }}
 docker() {{ if [ $2 = run ]; then shift 4; mounted ledgerfed "$@"; fi; }}

@@ -1,4 +1,4 @@
-"""docs/tutorial/linked.md: a service gets a model from three hospitals' outcomes, and these get scores."""
+"""docs/tasks/linked.md: a service gets a model from three hospitals' outcomes, and these get scores."""
 
 import json
 import re
@@ -15,7 +15,7 @@ import ledgerfed as lf
 from ledgerfed.data.metrics import auroc
 from ledgerfed.tasks.linked.model.linked_model import LinkedModel
 
-PAGE = Path(__file__).parents[2] / "docs" / "tutorial" / "linked.md"
+PAGE = Path(__file__).parents[2] / "docs" / "tasks" / "linked.md"
 AS_TEXT = {"unique_id": str}
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1200)]

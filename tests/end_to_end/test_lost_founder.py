@@ -1,4 +1,4 @@
-"""The commands of docs/how-to/lost-founder.md, on four real nodes that were founded with the defaults."""
+"""The commands of docs/operate/recover.md, on four real nodes that were founded with the defaults."""
 
 import json
 import re
@@ -16,7 +16,7 @@ from support.harness.waiting import until
 from ledgerfed.node.runtime.storage.directory import free_ports, require_founded
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
-PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "lost-founder.md"
+PAGE = Path(__file__).parents[2] / "docs" / "operate" / "recover.md"
 FOUNDER, *PARTNERS = NAMES
 
 

@@ -1,4 +1,4 @@
-"""docs/tutorial/modalities.md: hospitals and services without a common modality certify one model."""
+"""docs/tutorial/risk.md: hospitals and services without a common modality certify one model."""
 
 import re
 import shlex
@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(120
 
 
 def test_four_nodes_with_disjoint_modalities_get_one_model_and_its_report(tmp_path):
-    page = commands_of(DOCS / "tutorial" / "modalities.md")
+    page = commands_of(DOCS / "tutorial" / "risk.md")
     script = page.replace("ledgerfed predict", until_said(" converged ", 4, 4) + "ledgerfed predict", 1)
     python = f'python() {{ {shlex.quote(sys.executable)} "$@"; }}\n'
     start = f"exec >> printed 2>> said\nexport no_proxy=127.0.0.1\n{python}"

@@ -1,4 +1,4 @@
-"""docs/tutorial/flower-app.md: four nodes run a Flower app as a study, and a free rider loses its weight."""
+"""docs/tutorial/network.md: four nodes run a Flower app as a study, and a free rider loses its weight."""
 
 import json
 import os
@@ -14,7 +14,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.member import open_network
 
 DOCS = Path(__file__).parents[2] / "docs"
-PAGE = DOCS / "tutorial" / "flower-app.md"
+PAGE = DOCS / "tutorial" / "network.md"
 MEMBERS = ("north", "south", "east", "west")
 ROUNDS, WEST = 15, 3
 SECONDS = 1500

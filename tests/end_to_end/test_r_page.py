@@ -1,4 +1,4 @@
-"""docs/how-to/r.md: from a data frame to real nodes and back. `make test-all` installs R."""
+"""docs/tasks/statistics.md: from a data frame to real nodes and back. `make test-all` installs R."""
 
 import re
 import sys
@@ -9,7 +9,7 @@ import pytest
 from support.harness.command_line import run_in_shell, until_said
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
-PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "r.md"
+PAGE = Path(__file__).parents[2] / "docs" / "tasks" / "statistics.md"
 RSCRIPT = f"RETICULATE_PYTHON={sys.executable} {Path(sys.prefix, 'r', 'bin', 'Rscript')}"
 SIMULATE, PROPOSE, APPROVE, RESULTS = re.findall(r"(?ms)^```r\n(.*?)^```$", PAGE.read_text("utf-8"))
 AT_A_SITE = 'lf <- reticulate::import("ledgerfed"); own <- readRDS("own.rds")\n'

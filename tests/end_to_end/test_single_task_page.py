@@ -1,4 +1,4 @@
-"""docs/how-to/single-task.md: from four tables to four members' forecasts, by the commands of the page.
+"""docs/operate/studies.md: from four tables to four members' forecasts, by the commands of the page.
 
 With open updates, a week then passes: the tables grow, nobody restarts, and the forecasts meet the truth.
 """
@@ -18,7 +18,7 @@ from support.harness.command_line import commands_of, ledgerfed, run_in_shell
 
 import ledgerfed as lf
 
-PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "single-task.md"
+PAGE = Path(__file__).parents[2] / "docs" / "operate" / "studies.md"
 MEMBERS = {"ledgerfed-node": 111, "south": 60, "east": 190, "west": 80}
 """Where each clinic's node is, and about how many visits it expects on a Friday."""
 FORECAST = "ledgerfed forecast"

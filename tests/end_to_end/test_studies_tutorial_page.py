@@ -1,4 +1,4 @@
-"""docs/tutorial/studies.md: seven nodes run three studies, and one that declines a study reads none of it."""
+"""docs/operate/studies.md: seven nodes run three studies, and one that declines a study reads none of it."""
 
 import re
 from pathlib import Path
@@ -18,7 +18,7 @@ import ledgerfed as lf
 from ledgerfed.data.metrics import auroc
 from ledgerfed.node.runtime.storage.directory import require_founded
 
-PAGE = Path(__file__).parents[2] / "docs" / "tutorial" / "studies.md"
+PAGE = Path(__file__).parents[2] / "docs" / "operate" / "studies.md"
 CLINICS = tuple(f"c{number}" for number in range(1, 8))
 STUDIES = {"table1": CLINICS, "cox": CLINICS, "risk": CLINICS[:6]}
 SECONDS = 1500

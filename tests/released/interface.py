@@ -16,7 +16,7 @@ from typer.main import get_command
 from ledgerfed.cli.app import app
 
 ROOT = Path(__file__).parents[2]
-HISTORY = {"adr", "earlier-releases.md", "upgrading.md"}
+HISTORY = {"adr", "upgrade.md"}
 """The folders and pages of docs/ that promise nothing about today's names."""
 
 
@@ -87,7 +87,7 @@ def _members(kind):
 
 def public_names():
     """Return the names that the table "What is public" lists, by module."""
-    page = (ROOT / "docs" / "reference" / "python.md").read_text("utf-8")
+    page = (ROOT / "docs" / "interfaces" / "python.md").read_text("utf-8")
     names = {}
     for row in page.partition("## What is public")[2].splitlines():
         cells = row.split("|")

@@ -1,7 +1,7 @@
 """The threats by name, the tests that are marked with them, and the two pages that list them.
 
-`python tests/threats/catalogue.py` writes the generated parts of docs/reference/threats.md and
-docs/reference/threat-tests.md; a test compares them.
+`python tests/threats/catalogue.py` writes the generated parts of docs/trust/threat-table.md and
+docs/trust/threat-tests.md; a test compares them.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 TESTS = ROOT / "tests"
-TABLE_PAGE = ROOT / "docs" / "reference" / "threats.md"
-TESTS_PAGE = ROOT / "docs" / "reference" / "threat-tests.md"
+TABLE_PAGE = ROOT / "docs" / "trust" / "threat-table.md"
+TESTS_PAGE = ROOT / "docs" / "trust" / "threat-tests.md"
 TABLE = "<!-- the table, written by python tests/threats/catalogue.py -->"
 FURTHER = "<!-- the other table, written by python tests/threats/catalogue.py -->"
 LIST = "<!-- the tests, written by python tests/threats/catalogue.py -->"

@@ -10,7 +10,7 @@ The test is Schur-Cohn by the step-down recursion (Levinson-Durbin run backwards
 rounded half to even at scale 2^-48, so the answer is the same on every machine.
 
 The contraction a_l <- rho^l a_l multiplies every root by rho, whichever lags the model has, and leaves the
-roots' angles, and so the seasons, unchanged (docs/explanation/forecasting.md).
+roots' angles, and so the seasons, unchanged (docs/tasks/forecasts-reference.md).
 """
 
 from __future__ import annotations

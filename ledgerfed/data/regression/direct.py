@@ -1,7 +1,7 @@
 """Columns from which hourly rows are forecast directly, any number of rows ahead.
 
 A model of the next row needs its own forecasts as input when it looks further ahead, and their errors add up.
-On these columns one set of coefficients forecasts all horizons directly (docs/explanation/forecasting.md).
+On these columns one set of coefficients forecasts all horizons directly (docs/tasks/forecasts-reference.md).
 
 Rules:
 - a column for a forecast h rows ahead uses only values known h rows before. Older values stay in place: last

@@ -1,7 +1,7 @@
 """For whom a study waits, until when, and the one command that moves it on: the table of its waiting states.
 
 Rules:
-- every waiting state has a deadline. WAYS_OUT says what follows from it, and docs/how-to/studies.md too;
+- every waiting state has a deadline. WAYS_OUT says what follows from it, and docs/operate/studies.md too;
 - the command is one that the site which asks can run now. Once all sites have run theirs, or the deadline
   has passed, the study has left the state. Its `Action` is also what a page's button does;
 - where the approvers can go on without somebody, the state has that `Remainder` and whose consent it lacks;

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 def open_member(directory: str | Path) -> Any:
     """Open a node's directory, whether the node runs or not; the result is its task's.
 
-    docs/reference/python.md has what each task gives. Warns if the site lacks certified rounds.
+    docs/interfaces/python.md has what each task gives. Warns if the site lacks certified rounds.
     Raises:
         NotFoundError: no node has run there.
         ConfigurationError: the directory's record is damaged.

@@ -5,7 +5,7 @@ The route of a Newton step. Paths are under this package, or else under ledgerfe
 A task replaces steps 1 to 4 and the scores of the route in `ledgerfed.node.rounds`, and a scheme the gates
 and step 8. For risk:
 
-- Outcomes and modalities, or one table (docs/how-to/one-table.md) with both, become standardised cases
+- Outcomes and modalities, or one table (docs/tasks/risk.md) with both, become standardised cases
   (`data/modalities/`, `model/cases/one_table.py`, `model/cases/cohort.py`).
 - A regime gives the features a slope at each of its operating points (`model/features/regime.py`,
   `model/features/operating_points.py`, `model/features/products.py`).

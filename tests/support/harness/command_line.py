@@ -38,9 +38,18 @@ def ledgerfed(*arguments: str, timeout: float = PATIENCE, **environment: str) ->
     return Ended(done.returncode, done.stdout, done.stderr)
 
 
-def commands_of(page: Path) -> str:
-    """Return the shell commands of a page, in order."""
-    blocks = re.findall(r"^```sh\n(.*?)^```$", page.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
+def text_of(page: Path, *headings: str) -> str:
+    """Return a page, or those of its sections that have these second-level headings, in their order."""
+    text = page.read_text(encoding="utf-8")
+    if not headings:
+        return text
+    sections = {section.partition("\n")[0]: section for section in text.split("\n## ")[1:]}
+    return "\n".join(sections[heading] for heading in headings)
+
+
+def commands_of(page: Path, *headings: str) -> str:
+    """Return the shell commands of a page, or of the sections with these headings, in order."""
+    blocks = re.findall(r"^```sh\n(.*?)^```$", text_of(page, *headings), re.MULTILINE | re.DOTALL)
     return "".join(blocks)
 
 

@@ -12,7 +12,7 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import unquote
 
-PAGES_ABOUT_UPGRADES = {"docs/how-to/upgrading.md", "CHANGELOG.md"}
+PAGES_ABOUT_UPGRADES = {"docs/operate/upgrade.md", "CHANGELOG.md"}
 PAGES_ABOUT_OTHERS_FILES = {"api/ledgerfed_api/pages/static/README.md"}
 UNTRACKED = {"__pycache__", "node_modules", "dist", "build", "ledgerfed-demo", "ledgerfed-evaluation"}
 IN_THE_WHEEL_ONLY = ("ledgerfed/ledger/contracts", "ledgerfed/store/migrations")

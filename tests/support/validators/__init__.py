@@ -6,7 +6,7 @@ It builds on `support.faults`, whose invariants, operator and faults apply here 
 |---|---|
 | `schedule.py` | draws the faults of a seed, or reads named ones |
 | `network.py` | a namespace for each machine, and the switch between them |
-| `guide.py` | reads the commands of docs/how-to/validators.md |
+| `guide.py` | reads the commands of docs/operate/chains.md |
 | `machines.py` | nodes and validators, and the founding by those commands |
 | `clique.py`, `*.mjs` | the validator that stands in for Besu |
 | `besu.py`, `in_image.sh` | Besu itself, from its image |

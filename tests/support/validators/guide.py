@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-GUIDE = Path(__file__).parents[3] / "docs" / "how-to" / "validators.md"
+GUIDE = Path(__file__).parents[3] / "docs" / "operate" / "chains.md"
 SECTION = "Found it"
 ADDRESS, INVITATION, LINES = "192.0.2.7", "INVITATION", "$(cat lines)"
 """What stands in the guide for a member's own address, its invitation, and all members' lines."""

@@ -36,7 +36,7 @@ from ledgerfed.tasks.linked.model.linked_model import LinkedModel
 from ledgerfed.tasks.risk.model.cases.data import encode_asked
 from ledgerfed.tasks.risk.model.predictions.predict import asked_cases
 
-GUIDE = Path(__file__).parents[3] / "docs" / "how-to" / "linked.md"
+GUIDE = Path(__file__).parents[3] / "docs" / "tasks" / "linked.md"
 ROUTE = f"/studies/{STUDY}/v1/linked-risks"
 RESULTS = f"/studies/{STUDY}/v1/federations/{STUDY}/results"
 DATA = generated_data()

@@ -179,7 +179,7 @@ def test_a_flower_app_and_the_adapter_run_under_flowers_interpreter(tmp_path, mo
 def test_the_example_of_the_manual_learns(torch, tmp_path, monkeypatch):
     from safetensors.torch import load_file
 
-    page = (Path(__file__).parents[3] / "docs" / "how-to" / "networks.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[3] / "docs" / "tasks" / "networks.md").read_text(encoding="utf-8")
     monkeypatch.chdir(tmp_path)
     names = {"__name__": "__main__"}
     exec(page.split("```python\n")[1].split("```")[0], names)

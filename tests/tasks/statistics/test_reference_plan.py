@@ -8,7 +8,7 @@ import pytest
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.statistics.init import drafted_plan
 
-PAGE = (Path(__file__).parents[3] / "docs/reference/statistics.md").read_text("utf-8")
+PAGE = (Path(__file__).parents[3] / "docs/tasks/statistics-reference.md").read_text("utf-8")
 PLAN = re.search(r"## The plan\n.*?```toml\n(.*?)```", PAGE, re.DOTALL)[1]
 
 

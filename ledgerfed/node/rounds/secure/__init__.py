@@ -3,7 +3,7 @@
 The route of a sum under secure aggregation. Paths are under this package, or else under ledgerfed.
 
 With `privacy = "secure-sum"`, a round keeps its phases, and opens only the sum (ADR 71, who learns what
-(docs/reference/privacy.md)).
+(docs/trust/privacy-methods.md)).
 
 1. Patients, or a span of time, that have been in no sum become a bounded vector of integers
    (`tasks/risk/model/secure/sum_task.py`, `tasks/forecast/model/training/batches.py`,

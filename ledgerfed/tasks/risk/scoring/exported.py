@@ -29,7 +29,7 @@ _REMEDY: Final = "write one with `ledgerfed models --export model.json`"
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class ExportedModel:
-    """The values of docs/how-to/risk-export.md; `precision` [d, d] has the width of the `basis`."""
+    """The values of docs/tasks/risk-export.md; `precision` [d, d] has the width of the `basis`."""
 
     hash: str
     round: int

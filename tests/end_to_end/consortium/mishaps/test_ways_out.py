@@ -37,7 +37,7 @@ from ledgerfed.node.runtime.studies.proposals.answering import answer_study, hur
 from ledgerfed.protocol.charter import Charter, Stance
 
 MEMBERS = st.sampled_from(NAMES)
-MANUAL = Path(__file__).parents[4] / "docs" / "how-to" / "studies.md"
+MANUAL = Path(__file__).parents[4] / "docs" / "operate" / "studies.md"
 
 
 @pytest.fixture(scope="module")

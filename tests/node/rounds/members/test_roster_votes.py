@@ -70,8 +70,8 @@ def prove_own_fault(world, index):
 
 
 def rosters_in_journal(world, index):
-    """Return what the query that docs/earlier-releases.md gives to holders finds."""
-    page = (Path(__file__).parents[4] / "docs/earlier-releases.md").read_text("utf-8")
+    """Return what the query that docs/operate/upgrade.md gives to holders finds."""
+    page = (Path(__file__).parents[4] / "docs/operate/upgrade.md").read_text("utf-8")
     (query,) = re.findall(r'"(SELECT .*)"', page)
     with closing(sqlite3.connect(world.directory / str(index) / DATABASE_FILE)) as database:
         return [json.loads(members) for _, _, members in database.execute(query)]

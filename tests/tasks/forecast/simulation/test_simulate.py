@@ -155,7 +155,7 @@ def test_a_column_that_the_federation_never_learnt_is_named_when_it_comes_late(a
 
 @pytest.mark.slow
 def test_the_first_example_of_the_python_page_runs_as_printed(tmp_path, monkeypatch):
-    page = (Path(__file__).parents[4] / "docs" / "reference" / "python.md").read_text("utf-8")
+    page = (Path(__file__).parents[4] / "docs" / "interfaces" / "python.md").read_text("utf-8")
     example = next(
         code for code in re.findall(r"```python\n(.*?)```", page, re.DOTALL) if "demand.csv" in code
     )

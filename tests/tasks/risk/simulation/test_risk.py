@@ -269,7 +269,7 @@ def test_a_stranger_gets_the_global_model_and_training_units_flatter(fed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("page", ["README.md", "docs/how-to/risk.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/tasks/risk.md"])
 def test_the_examples_of_the_pages_run_as_printed(page):
     text, found = (Path(__file__).parents[4] / page).read_text("utf-8"), {}
     exec(re.findall(r"```python\n(.*?)```", text, re.DOTALL)[0], found)

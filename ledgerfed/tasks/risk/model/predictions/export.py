@@ -1,4 +1,4 @@
-"""A certified global risk model as a JSON document, for use without ledgerfed (docs/how-to/risk-export.md).
+"""A certified global risk model as a JSON document, for use without ledgerfed (docs/tasks/risk-export.md).
 
 Rules:
 - the document holds all that `risk.model.predictions.predict.Predictor` computes a global risk from, and

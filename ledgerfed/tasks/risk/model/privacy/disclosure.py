@@ -12,7 +12,7 @@ changed. Rules:
 - a column in which too few subjects differ from the rest is sent as if none did
   (`risk.model.privacy.masking`).
 
-docs/explanation/threats.md says what an update reveals all the same.
+docs/trust/threats.md says what an update reveals all the same.
 """
 
 from __future__ import annotations
