@@ -14,7 +14,7 @@ from ways_out.search import Trace, traces_in
 
 from ledgerfed.report.pdf.document import pdf_of
 
-HOW = "list it in tests/ways_out/table.py, as CONTRIBUTING.md says"
+HOW = "list it in tests/ways_out/table.py, as tests/README.md says"
 
 
 def test_every_command_is_run_or_has_a_reason():
