@@ -1,4 +1,4 @@
-"""Writes the tables that the README uses, from the data that ship with the package.
+"""Writes tables to try the commands on, from the data that ship with the package.
 
 patients.csv has a row for each patient of a liver trial, with the values at enrolment. `days` is the time to
 death, to a transplant or to censoring, and `event` is 1 for the first two. The clinics are made up.
