@@ -13,7 +13,7 @@ from ledgerfed.tasks.network.cross_site.local import Score
 from ledgerfed.tasks.network.cross_site.result import summarize
 from ledgerfed.tasks.network.cross_site.verdicts import judge_sites
 
-GUIDES = Path(__file__).parents[3] / "docs" / "how-to"
+GUIDE = Path(__file__).parents[3] / "docs" / "tasks" / "networks.md"
 
 
 def evaluate(*faults):
@@ -43,8 +43,10 @@ class Regression:
         return np.mean((outputs - self.y) ** 2), len(self.y), lf.scoring_metrics(outputs, self.y)
 
 
-def programs_of(page):
-    return re.findall(r"^```python\n(.*?)^```$", (GUIDES / page).read_text("utf-8"), re.MULTILINE | re.DOTALL)
+def guides_program_with(text):
+    programs = re.findall(r"^```python\n(.*?)^```$", GUIDE.read_text("utf-8"), re.MULTILINE | re.DOTALL)
+    (program,) = (program for program in programs if text in program)
+    return program
 
 
 def test_sites_with_other_event_rates_agree():
@@ -195,7 +197,7 @@ def test_the_guides_control_run_finds_an_input_with_the_other_sign():
         sites["a"].x[:, -1] *= sign
         return sites
 
-    exec(programs_of("cross-site.md")[1], names := {"lf": lf})
+    exec(guides_program_with("def control_run"), names := {"lf": lf})
     assert abs(names["control_run"](lambda: make_clients(1), "a")) < 0.01
     assert names["control_run"](lambda: make_clients(-1), "a") > 0.05
 
@@ -204,7 +206,7 @@ def test_the_guides_control_run_finds_an_input_with_the_other_sign():
 @pytest.mark.torch
 def test_the_guides_example_names_the_reversed_site_and_leaves_the_training_as_it_was():
     with pytest.warns(UserWarning, match="model of 'west'"):
-        exec(programs_of("cross-site.md")[0], names := {})
+        exec(guides_program_with("lf.cross_site_evaluation"), names := {})
     assert [*names["result"].verdicts.values()] == ["agrees", "agrees", "agrees", "disagrees"]
     used, fresh = [*names["clients"].values()][:3], [*map(names["make"], range(3))]
     with warnings.catch_warnings(action="ignore"):
