@@ -1,6 +1,9 @@
 """Tells a table of events, where a row says that something occurred, from one of measurements or attributes.
 
-That is decided once, on the founder's table, and pinned as the encoder.
+That is decided once, on the founder's table, and pinned as the encoder. A long table is one of events if most
+of its rows have variables with no other value than 1. So is a table with one column of codes, if a unit has
+several at a time, a tenth of the units have no row, or it has times and its heading or values look like
+codes.
 """
 
 from __future__ import annotations
