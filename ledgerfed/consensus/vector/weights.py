@@ -12,7 +12,8 @@ Rules:
   base is older. Its weight is its share of all shares, times the clipping. The weighted sum is the step;
 - from rules 8, centered clipping gives all updates the same part if none would have less than EVEN of the
   largest. It would damp half of them in any round, and so the members with rare classes;
-- centered clipping gives a major member (`consensus.vector.sizes`) the largest part, unless it climbs;
+- centered clipping gives a major member (`consensus.vector.sizes`) the largest part, unless it goes
+  backwards or, with the plain loss, climbs;
 - unlocked examples count in full. Among three or more, that raises no share beyond the sum of all but the two
   largest, which is less than half; before rules 8, nor beyond a third;
 - under the mean and centered clipping, the spared update (`consensus.vector.apart`) has at least the weight
