@@ -4,6 +4,8 @@ Rules:
 - a neighbour that accepts no data for STUCK_SECONDS loses its link if that delays anybody else (`stalls`).
   While only this node's answers to it wait, such as shards, it has PAUSE_SECONDS. One that is only slow keeps
   its link, unless a message waits for it for SLOW_SECONDS;
+- a link that is silent for LEASE_SECONDS is ended, its requests fail, and it is dialled again. So a full
+  link must carry one of zenoh's batches, 64 KiB, in that time: about 130 kbit/s;
 - a link that a large message fills does not hold up zenoh's threads for the others (`zenoh_threads`);
 - changed links need another zenoh session, since zenoh reads its settings once: the old one is closed, a new
   one is opened, and messages on their way may be lost;

@@ -1,4 +1,4 @@
-"""docs/operate/chains.md: every command of the page runs, in order, in one shell."""
+"""docs/operate/chains.md: every command of the rehearsal on anvil runs, in order, in one shell."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ BLOCK_TIME = "0.3"
 
 def _script() -> str:
     """The page's commands, with ports that are free here and faster blocks."""
-    script = commands_of(PAGE)
+    script = commands_of(PAGE, "On anvil, step by step")
     replaced = {
         "anvil --block-time 1": f"anvil --port 8545 --block-time {BLOCK_TIME}",
         "8545": str(reserved_port()),

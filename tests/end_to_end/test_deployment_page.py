@@ -1,4 +1,4 @@
-"""docs/operate/deploy.md: its commands on six machines, which reach each other by name, over TLS.
+"""docs/operate/deploy.md and recover.md: their commands on six machines, which dial each other over TLS.
 
 The machines are network namespaces (Linux, iproute2). Small programs play the parts of `sudo` and systemd:
 they run what the unit file says.
@@ -17,7 +17,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-from support.harness.command_line import MAIN
+from support.harness.command_line import MAIN, text_of
 from support.harness.processes import started
 from support.harness.waiting import until
 
@@ -25,6 +25,10 @@ import ledgerfed as lf
 from benchmarks.statistics.statistics_reference import pooled_glm
 
 PAGE = Path(__file__).parents[2] / "docs" / "operate" / "deploy.md"
+SECTIONS = {
+    PAGE: ("2. The relay", "3. The founder", "4. The partners", "5. Approve the partners", "6. A study"),
+    PAGE.with_name("recover.md"): ("Make backups", "Restore a lost node", "Go on without the founder"),
+}
 UNIT = PAGE.parents[1] / "deployment" / "ledgerfed.service"
 PARTNERS = ("south", "east", "west")
 MACHINES = ("relay", "north", *PARTNERS, "centre")
@@ -136,7 +140,7 @@ def _patients(name: str, rows: int) -> pd.DataFrame:
 
 def _steps() -> Iterator[tuple[Sequence[str], str]]:
     """Yield the steps after the installation, and their machines; none for a file's lines."""
-    text = PAGE.read_text("utf-8").partition("## 2.")[2]
+    text = "\n".join(text_of(page, *headings) for page, headings in SECTIONS.items())
     for kind, block in re.findall(r"^```(sh|toml)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
         on = re.findall(r"(\w+)\.example", block.partition("\n")[0]) if kind == "sh" else []
         if "join south:" in block or "every other member" in block:

@@ -18,10 +18,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from support.harness.command_line import run_in_shell
+from support.harness.command_line import run_in_shell, text_of
 
 ROOT = Path(__file__).parents[2]
-GUIDE = (ROOT / "docs/operate/deploy.md").read_text("utf-8")
+PAGE = ROOT / "docs/operate/deploy.md"
+GUIDE = PAGE.read_text("utf-8")
 DOCKER = """
 mounted() {{ (. ./.env; cd "{volume}"; "$@"); }}
 docker() {{ if [ $2 = run ]; then shift 4; mounted ledgerfed "$@"; fi; }}
@@ -64,7 +65,7 @@ def _in_deployment(script: str, root: Path) -> str:
 
 
 def _container_steps() -> list[str]:
-    return re.findall(r"^```\n(.*?)^```$", GUIDE.partition("## In containers")[2], re.MULTILINE | re.DOTALL)
+    return re.findall(r"^```\n(.*?)^```$", text_of(PAGE, "In containers"), re.MULTILINE | re.DOTALL)
 
 
 @pytest.fixture(scope="module")

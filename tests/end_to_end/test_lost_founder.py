@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from support.federations.consortium import NAMES, Sites
-from support.harness.command_line import PROGRAM
+from support.harness.command_line import PROGRAM, commands_of
 from support.harness.node_processes import Running, called, write_tables
 from support.harness.waiting import until
 
@@ -54,7 +54,8 @@ def rounds_of(node: Running):
 
 
 def test_two_commands_of_each_partner_replace_the_founder_and_no_node_restarts(sites):
-    commands = re.findall(r"```sh\n\s*ledgerfed (.*)\n\s*```", PAGE.read_text("utf-8"))
+    script = commands_of(PAGE, "Go on without the founder")
+    commands = re.findall(r"^sudo -iu ledgerfed ledgerfed (.*)$", script, re.MULTILINE)
     move, remove = (
         next(one for one in commands if one.startswith(word)) for word in ("chain move", "remove")
     )
@@ -67,7 +68,7 @@ def test_two_commands_of_each_partner_replace_the_founder_and_no_node_restarts(s
     sites.nodes[FOUNDER].kill()
     shutil.rmtree(sites.home(FOUNDER))
     for name in PARTNERS:
-        sites.done(name, *shlex.split(move.replace("south.example:9100", address)))
+        sites.done(name, *shlex.split(move.replace("south.example:443", address)))
     for name in PARTNERS:
         said = "this node runs the chain" if name == "south" else "following the chain of south"
         sites.nodes[name].expect(lambda line, said=said: said in line["detail"], 240)

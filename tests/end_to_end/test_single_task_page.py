@@ -19,6 +19,7 @@ from support.harness.command_line import commands_of, ledgerfed, run_in_shell
 import ledgerfed as lf
 
 PAGE = Path(__file__).parents[2] / "docs" / "operate" / "studies.md"
+SECTION = "Found a federation for one task"
 MEMBERS = {"ledgerfed-node": 111, "south": 60, "east": 190, "west": 80}
 """Where each clinic's node is, and about how many visits it expects on a Friday."""
 FORECAST = "ledgerfed forecast"
@@ -45,7 +46,7 @@ def until_all_have(rounds: int) -> str:
 @pytest.mark.slow
 def test_the_commands_of_the_page_give_every_member_forecasts_from_hidden_updates(tmp_path: Path) -> None:
     clinics = Path(shutil.copytree(PAGE.parents[1] / "tutorial", tmp_path / "clinics"))
-    done = run_in_shell(commands_of(PAGE).replace(FORECAST, until_all_have(1) + FORECAST), clinics)
+    done = run_in_shell(commands_of(PAGE, SECTION).replace(FORECAST, until_all_have(1) + FORECAST), clinics)
     assert done.code == 0, done.out + done.err
     assert re.search(r"^day +forecast +80 % from +80 % to\n2026-09-18 ", done.out, re.MULTILINE)
     assert done.err.count("no update is published") >= len(MEMBERS)
@@ -58,7 +59,7 @@ def test_with_open_updates_the_forecasts_follow_each_table_week_by_week(tmp_path
     clinics = tmp_path / "clinics"
     shutil.copytree(PAGE.parents[1] / "tutorial", clinics)
     (clinics / "week.py").write_text(A_WEEK_PASSES)
-    script = commands_of(PAGE).replace("--target visits", "--target visits --privacy open")
+    script = commands_of(PAGE, SECTION).replace("--target visits", "--target visits --privacy open")
     assert len(re.findall(r"^(?:ledgerfed|\$\()", script, re.MULTILINE)) <= 8
     assert script.count(FORECAST) == 1
     script = script.replace(FORECAST, until_all_have(1) + FORECAST)

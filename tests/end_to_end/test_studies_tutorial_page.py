@@ -10,7 +10,7 @@ import statsmodels.formula.api as smf
 from statsmodels.duration.hazard_regression import PHReg
 from support.federations.recorded_nodes import recording
 from support.federations.study_secrecy import assert_unread
-from support.harness.command_line import commands_of, run_in_shell
+from support.harness.command_line import commands_of, run_in_shell, text_of
 from support.harness.node_processes import called
 from support.histories.second_verifier import refusal
 
@@ -19,6 +19,7 @@ from ledgerfed.data.metrics import auroc
 from ledgerfed.node.runtime.storage.directory import require_founded
 
 PAGE = Path(__file__).parents[2] / "docs" / "operate" / "studies.md"
+SECTION = "Example: three studies"
 CLINICS = tuple(f"c{number}" for number in range(1, 8))
 STUDIES = {"table1": CLINICS, "cox": CLINICS, "risk": CLINICS[:6]}
 SECONDS = 1500
@@ -53,7 +54,7 @@ def run_page(folder, script):
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
-    return run_page(tmp_path_factory.mktemp("clinics"), commands_of(PAGE))
+    return run_page(tmp_path_factory.mktemp("clinics"), commands_of(PAGE, SECTION))
 
 
 def site(folder, clinic):
@@ -105,7 +106,7 @@ def test_the_cox_model_is_the_pooled_fit_and_stands_on_the_page(folder):
         assert ours.nobs == 312
         assert (abs(ours.params.to_numpy() - fit.params) / fit.bse).max() < 0.01
         assert ours.bse.to_numpy() == pytest.approx(fit.bse, rel=0.01)
-    on_page = re.search(r"```text\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)[1]
+    on_page = re.search(r"```text\n(.*?)```", text_of(PAGE, SECTION), re.DOTALL)[1]
     assert on_page in (folder / "printed").read_text("utf-8")
 
 

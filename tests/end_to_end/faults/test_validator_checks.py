@@ -39,7 +39,7 @@ def test_a_fault_that_cannot_be_played_is_refused(names, message):
 
 
 def test_only_the_commands_of_the_section_on_founding_are_read():
-    text = "```sh\na\n```\n## Found it\n```sh\none\ntwo\n```\n```\noutput\n```\n## Later\n```sh\nz\n```\n"
+    text = "```sh\na\n```\n### Found it\n```sh\none\ntwo\n```\n```\noutput\n```\n### Later\n```sh\nz\n```\n"
     assert guide.founding_commands(text) == ["one", "two"]
 
 

@@ -15,7 +15,7 @@ ADDRESS, INVITATION, LINES = "192.0.2.7", "INVITATION", "$(cat lines)"
 
 def founding_commands(text: str) -> list[str]:
     """Return the lines of the `sh` blocks in the section on founding, in their order."""
-    section = re.search(rf"(?ms)^## {SECTION}\n(.*?)(?=^## |\Z)", text)
+    section = re.search(rf"(?ms)^### {SECTION}\n(.*?)(?=^###? |\Z)", text)
     assert section, f"the guide has no section {SECTION!r}"
     blocks = re.findall(r"(?ms)^```sh\n(.*?)^```", section[1])
     return [line for block in blocks for line in block.splitlines() if line.strip()]
