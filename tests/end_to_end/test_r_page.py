@@ -6,12 +6,13 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from support.harness.command_line import run_in_shell, until_said
+from support.harness.command_line import run_in_shell, text_of, until_said
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
 PAGE = Path(__file__).parents[2] / "docs" / "tasks" / "statistics.md"
 RSCRIPT = f"RETICULATE_PYTHON={sys.executable} {Path(sys.prefix, 'r', 'bin', 'Rscript')}"
-SIMULATE, PROPOSE, APPROVE, RESULTS = re.findall(r"(?ms)^```r\n(.*?)^```$", PAGE.read_text("utf-8"))
+SECTION = text_of(PAGE, "Run statistics from R")
+SIMULATE, PROPOSE, APPROVE, RESULTS = re.findall(r"(?ms)^```r\n(.*?)^```$", SECTION)
 AT_A_SITE = 'lf <- reticulate::import("ledgerfed"); own <- readRDS("own.rds")\n'
 KEEP = """
 stopifnot(is.character(model$table$term), is.character(table1$table$level), "age" %in% names(model$params))

@@ -8,6 +8,7 @@ import pandas as pd
 import polars as pl
 import pytest
 import statsmodels.api as sm
+from support.harness.command_line import text_of
 from support.risk.risk_sites import sites, trained
 
 from benchmarks.risk.risk_attacks import Ring
@@ -269,8 +270,11 @@ def test_a_stranger_gets_the_global_model_and_training_units_flatter(fed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("page", ["README.md", "docs/tasks/risk.md"])
-def test_the_examples_of_the_pages_run_as_printed(page):
-    text, found = (Path(__file__).parents[4] / page).read_text("utf-8"), {}
+@pytest.mark.parametrize(
+    ("page", "sections"),
+    [("README.md", []), ("docs/tasks/risk.md", ["Predict risks from several modalities"])],
+)
+def test_the_examples_of_the_pages_run_as_printed(page, sections):
+    text, found = text_of(Path(__file__).parents[4] / page, *sections), {}
     exec(re.findall(r"```python\n(.*?)```", text, re.DOTALL)[0], found)
     assert found["fed"].rounds().converged.iloc[-1]
