@@ -10,6 +10,7 @@ import pytest
 from support.harness.command_line import commands_of, run_in_shell
 
 PAGE = Path(__file__).parents[2] / "docs" / "tutorial" / "audit.md"
+PASTED = r"\1=$(grep -i '^ *\1' hashes.txt | grep -o '0x.*')"
 
 
 def contents(bundle: Path) -> bytes:
@@ -20,7 +21,9 @@ def contents(bundle: Path) -> bytes:
 @pytest.mark.integration
 @pytest.mark.slow
 def test_the_bundle_verifies_and_fails_with_one_other_byte_or_another_checkpoint(tmp_path: Path) -> None:
-    done = run_in_shell(commands_of(PAGE), tmp_path, seconds=600)
+    script = commands_of(PAGE).replace("--round 3\n", "--round 3 | tee hashes.txt\n")
+    script = re.sub(r"^(\w+)=0x.*", PASTED, script, flags=re.M)
+    done = run_in_shell(script, tmp_path, seconds=600)
     assert done.code == 0, done.out + done.err
 
     audits = done.out[re.search(r"^ 1  PASS", done.out, re.M).start() :]

@@ -14,6 +14,7 @@ from support.harness.command_line import MAIN, commands_of, run_in_shell, until_
 from ledgerfed.tasks.network.member import open_network
 
 DOCS = Path(__file__).parents[2] / "docs"
+SECTIONS = ("Set up", "Train a NumPyClient", "Train the Transformer")
 SECONDS = 1500
 LOAD = """
 import sys, torch
@@ -48,17 +49,17 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     install(made, "flower/bin/python", f"env -u PYTHONPATH {os.environ['LEDGERFED_FLOWER_PYTHON']}")
     without = 'import sys; sys.modules.update(dict.fromkeys(["torch", "flwr", "safetensors"]))'
     install(made, "auditor/bin/ledgerfed", f"{sys.executable} -c '{without}; {MAIN}'")
-    lines = commands_of(DOCS / "tutorial" / "network.md").splitlines(keepends=True)
+    lines = commands_of(DOCS / "tutorial" / "network.md", *SECTIONS).splitlines(keepends=True)
     script = "".join(line for line in lines if " -m venv " not in line)
     script = waiting_for_nodes(script, 4)
-    for study, command in (("digits", "ledgerfed models\n"), ("visits", "ledgerfed forecast")):
+    for study, command in (("numpy", "ledgerfed models"), ("visits", "ledgerfed forecast")):
         script = script.replace(command, until_said(f"^{study}: .* finished ", 4, 4, SECONDS) + command, 1)
     start = "exec >> printed 2>> said\nexport no_proxy=127.0.0.1\n"
     assert run_in_shell(start + script, made, SECONDS).code == 0, (made / "said").read_text("utf-8")
     return made
 
 
-@pytest.mark.parametrize("home", ["south/studies/digits", "south/studies/visits"])
+@pytest.mark.parametrize("home", ["south/studies/numpy", "south/studies/visits"])
 def test_the_sign_flipper_is_rejected_in_every_round_and_nobody_else(folder: Path, home: str) -> None:
     manifests = open_network(folder / home).manifests()
     assert len(manifests) >= 3
@@ -77,12 +78,12 @@ def test_the_exported_weights_load_into_the_clients_module_and_classify(folder: 
     import numpy as np
     from safetensors.numpy import load_file
 
-    np.savez(folder / "exported.npz", **load_file(folder / "digits.safetensors"))
+    np.savez(folder / "exported.npz", **load_file(folder / "numpy.safetensors"))
     (folder / "load.py").write_text(LOAD)
     loaded = run_in_shell("env/flower/bin/python load.py", folder)
     assert float(loaded.out.split()[-1]) > 0.85, loaded.err
-    open_network(folder / "east" / "studies" / "digits").save(folder / "of-east.safetensors")
-    assert (folder / "of-east.safetensors").read_bytes() == (folder / "digits.safetensors").read_bytes()
+    open_network(folder / "east" / "studies" / "numpy").save(folder / "of-east.safetensors")
+    assert (folder / "of-east.safetensors").read_bytes() == (folder / "numpy.safetensors").read_bytes()
 
 
 def test_the_transformer_is_trained_and_forecasts(folder: Path) -> None:

@@ -15,7 +15,8 @@ from ledgerfed.tasks.network.member import open_network
 
 DOCS = Path(__file__).parents[2] / "docs"
 PAGE = DOCS / "tutorial" / "network.md"
-MEMBERS = ("north", "south", "east", "west")
+MEMBERS = ("ledgerfed-node", "south", "east", "west")
+SECTIONS = ("Set up", "Train a Flower app", "Verify without PyTorch")
 ROUNDS, WEST = 15, 3
 SECONDS = 1500
 WITHOUT_TORCH = 'import sys\nsys.modules.update(dict.fromkeys(["torch", "flwr", "safetensors"]))\n'
@@ -66,9 +67,11 @@ def folder(tmp_path_factory):
     flower = os.environ["LEDGERFED_FLOWER_PYTHON"]
     install(made / "env/flower/bin/python", f'#!/bin/sh\nexec env -u PYTHONPATH {flower} "$@"\n')
     install(made / "bin/python", f'#!/bin/sh\nexec {sys.executable} "$@"\n')
+    for program in ("ledgerfed", "python"):
+        install(made / "env/auditor/bin" / program, f'#!/bin/sh\nexec {program} "$@"\n')
     install(made / "env/node/sitecustomize.py", WITHOUT_TORCH)
     install(made / "fetch.py", FETCH)
-    lines = commands_of(PAGE).splitlines(keepends=True)
+    lines = commands_of(PAGE, *SECTIONS).splitlines(keepends=True)
     script = "".join(line for line in lines if " -m venv " not in line).replace("../..", str(DOCS.parent))
     finished = (until(f"ledgerfed study list --dir {name} | grep -q ' finished '") for name in MEMBERS)
     for command, before in (
@@ -76,6 +79,7 @@ def folder(tmp_path_factory):
         ("cp -r digits", said_times("proposes the study", 3)),
         ("ledgerfed models", said_times(f"round *{ROUNDS}  loss", 4) + "".join(finished)),
         ("ledgerfed study close", "python fetch.py\n"),
+        ("env/auditor/bin/ledgerfed", "kill $(jobs -pr); wait\n"),
     ):
         assert command in script
         script = script.replace(command, before + command, 1)

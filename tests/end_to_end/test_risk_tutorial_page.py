@@ -108,8 +108,7 @@ def test_four_nodes_do_the_same_with_event_logs(clinics: Path) -> None:
 @pytest.mark.integration
 @pytest.mark.slow
 def test_outcomes_and_event_logs_are_simulated(clinics: Path) -> None:
-    script = commands_of(PAGE)
-    done = run_in_shell(script[script.index(SIMULATE) :], clinics)
+    done = run_in_shell(commands_of(PAGE, "Simulate it first", "An event log instead of outcomes"), clinics)
     assert done.code == 0, done.out + done.err
     assert done.out.count("from 3 modalities: labs, signs, patients.") == 2
     assert "lack 'labs', and predict without it: west" in done.out

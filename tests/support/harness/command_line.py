@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from support.harness.manual_steps import with_manual_steps
 from support.harness.preloaded import FRESH_PROGRAM, MAIN, PROGRAM
 from support.harness.processes import finished
 from support.harness.waiting import PATIENCE
@@ -48,9 +49,14 @@ def text_of(page: Path, *headings: str) -> str:
 
 
 def commands_of(page: Path, *headings: str) -> str:
-    """Return the shell commands of a page, or of the sections with these headings, in order."""
-    blocks = re.findall(r"^```sh\n(.*?)^```$", text_of(page, *headings), re.MULTILINE | re.DOTALL)
-    return "".join(blocks)
+    """Return the shell commands of a page, or of the sections with these headings, in order.
+
+    Those of a tutorial include the steps that it asks for in words.
+    """
+    text = text_of(page, *headings)
+    if page.parent.name == "tutorial":
+        text = with_manual_steps(text)
+    return "".join(re.findall(r"^```sh\n(.*?)^```$", text, re.MULTILINE | re.DOTALL))
 
 
 # A job that was forked a moment ago still has the shell's handler, and loses the signal. So it is sent again.
