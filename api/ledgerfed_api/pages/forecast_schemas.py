@@ -53,7 +53,9 @@ class ForecastItem(BaseModel):
     """The forecast of one series for one time, with its prediction intervals."""
 
     unique_id: str = Field(description="The series")
-    ds: str | int = Field(description="The time, in UTC if the series has a zone; or the number of the row")
+    ds: str | int = Field(
+        description="The time, with its offset if the series has a zone; or the row's number"
+    )
     forecast: float | None = Field(description="The federated forecast")
     lower: float | None = Field(description="Lower end of the prediction interval at the answer's `level`")
     upper: float | None = Field(description="Its upper end")
