@@ -18,7 +18,7 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
-import statsmodels.api as sm
+from statsmodels.discrete.conditional_models import ConditionalLogit
 
 import ledgerfed as lf
 from benchmarks.risk import risk_data as data
@@ -136,9 +136,12 @@ def like_statsmodels(folder: Path, seed: int) -> Figures:
     scenario = data.icu(folder, seed)
     table = last_values(scenario)
     fed = lf.simulate_risk(scenario.train, {"all": table}, "member", ridge=0, privacy="open")
-    ours = fed.coefficients().set_index("feature")
-    X = table.drop(columns="unique_id").assign(intercept=1.0)[ours.index]
-    theirs = sm.Logit(scenario.train.y.to_numpy(), X).fit(disp=False)
+    ours = fed.coefficients().set_index("feature").drop("intercept")
+    # The conditional likelihood compares patients within members, as their intercepts do.
+    train = scenario.train
+    theirs = ConditionalLogit(train.y.to_numpy(), table[ours.index], groups=train.member.to_numpy()).fit(
+        method="newton", disp=False
+    )
     yield "coefficients", len(ours)
     yield "largest difference of a coefficient", ((ours.coefficient - theirs.params).abs() / theirs.bse).max()
     yield "largest difference of a standard error", ((ours.std_error - theirs.bse).abs() / theirs.bse).max()

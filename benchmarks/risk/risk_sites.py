@@ -73,10 +73,13 @@ def countries(folder: Path, privacy: str) -> lf.RiskSimulation:
 
 @cache
 def pooled(folder: Path) -> pd.DataFrame:
-    """Return statsmodels' maximum likelihood estimate on all rows."""
+    """Return statsmodels' maximum likelihood estimate on all rows, with an intercept for each country."""
     outcomes, features = stroke_trial(folder)
-    fit = sm.Logit(outcomes.y, sm.add_constant(features.drop(columns="unique_id"))).fit(disp=False)
-    return pd.DataFrame({"coefficient": fit.params, "std_error": fit.bse}).drop("const")
+    X = features.drop(columns="unique_id")
+    intercepts = pd.get_dummies(outcomes.COUNTRY, dtype=float)
+    # Unlike Logit's Newton steps, these end where a country has only one outcome.
+    fit = sm.GLM(outcomes.y, X.join(intercepts), sm.families.Binomial()).fit()
+    return pd.DataFrame({"coefficient": fit.params, "std_error": fit.bse}).loc[X.columns]
 
 
 def counted(folder: Path, _seed: int) -> Figures:

@@ -107,7 +107,8 @@ def table_line(study: lf.Study, case: Case) -> Line:
 
 def curve_line(study: lf.Study, case: Case, by: str | None) -> Line:
     curves = study.kaplan_meier(case.time, event=case.event, by=by)
-    error = curve_error(curves, case.rows, case.time, case.event, by)
+    site = case.member if "standardised by site" in curves.summary() else None
+    error = curve_error(curves, case.rows, case.time, case.event, by, site)
     survival = curves.survival_function
     ends = "/".join(f"{survival[group].last_valid_index() or 0:g}" for group in survival)
     bins = "/".join(map(str, curves.table.groupby("group", sort=False).size()))

@@ -139,14 +139,30 @@ def fit_errors(fit: lf.RegressionResult, pooled: tuple[pd.Series, pd.Series]) ->
 
 
 def curve_error(
-    curves: lf.SurvivalCurves, rows: pd.DataFrame, time: str, event: str, by: str | None
+    curves: lf.SurvivalCurves,
+    rows: pd.DataFrame,
+    time: str,
+    event: str,
+    by: str | None,
+    site: str | None = None,
 ) -> float:
-    """Return the largest distance from the exact Kaplan-Meier estimate, at the ends of the bins."""
-    rows = rows.dropna(subset=[time, event])
+    """Return the largest distance from the exact Kaplan-Meier estimate, at the ends of the bins.
+
+    With a column `site`, the estimate is standardised: a row weighs 1 / its group's share at its site.
+    """
+    rows = rows.dropna(subset=[time, event]).assign(_weight=1.0)
+    if site is not None:
+        rows = rows.dropna(subset=by)
+        rows = rows[rows.groupby(site)[by].transform("nunique") == rows[by].nunique()]
+        rows["_weight"] = rows.groupby(site)[by].transform("size") / rows.groupby([site, by])[by].transform(
+            "size"
+        )
     errors = []
     for group, shown in curves.table.dropna(subset="survival").groupby("group"):
         own = rows if by is None else rows[rows[by].astype(str) == group]
-        exact = SurvfuncRight(own[time].to_numpy(), own[event].to_numpy())
+        exact = SurvfuncRight(
+            own[time].to_numpy(), own[event].to_numpy(), freq_weights=own["_weight"].to_numpy()
+        )
         at_ends = np.r_[1.0, exact.surv_prob][np.searchsorted(exact.surv_times, shown["time"], side="right")]
         errors.append(np.abs(at_ends - shown["survival"]).max())
     return max(errors)
