@@ -40,7 +40,7 @@ from ledgerfed.node.runtime.task import Task, task_named
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.store import site_record
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders
-from ledgerfed.tasks.products import product_in
+from ledgerfed.tasks.products import product_in, product_of
 from ledgerfed.tasks.withdrawal import (
     ERASED,
     OBSTACLE,
@@ -176,12 +176,14 @@ def withdraw_everywhere(
 
 
 def answers_for_itself(directory: Path) -> bool:
-    """Return whether the task of a study's folder, or of a federation's directory, has its own `withdraw`."""
+    """Return whether a directory's task leaves the withdrawn out as it reads, or has its own `withdraw`."""
     if (file := founded(directory)) is not None:
-        return _load_if_withdrawing(file.config.task_name) is not None
-    if not is_study(directory) or not (directory / JOINED).exists():  # so no plug-in is loaded unasked
+        task = product_of(file.config)
+    elif is_study(directory) and (directory / JOINED).exists():  # so no plug-in is loaded unasked
+        task = StudyBook(directory).record_in(directory).proposal.task
+    else:
         return False
-    return _load_if_withdrawing(StudyBook(directory).record_in(directory).proposal.task) is not None
+    return task in (STATISTICS, FORECAST) or _load_if_withdrawing(task) is not None
 
 
 def withdraw_from_study(directory: Path, ids: Sequence[str | int]) -> SiteWithdrawal:
@@ -260,6 +262,8 @@ class _Study:
             self._search_history(units)
         with suppress(LedgerFedError):  # likewise
             self._search_table()
+        with suppress(LedgerFedError):  # likewise
+            self._search_snapshot()
         self._search_record_for_alike()
 
     def has_twin(self, unit: str) -> bool:
@@ -319,7 +323,7 @@ class _Study:
             return
         asked = {*map(plain, self._units), *map(compact, self._units)}
         names = sorted(name for name in patients.names if plain(name) in asked or compact(name) in asked)
-        if is_fixed:
+        if is_fixed and not self.doubt:  # a single federation keeps no record
             names = sorted(recorded_ids(self._study, names)[0])
         present = {*map(plain, names)}
         for unit in self._units:
@@ -328,6 +332,14 @@ class _Study:
                 self.known.setdefault(unit, ())
             if alike:
                 self.alike[unit] = alike
+
+    def _search_snapshot(self) -> None:
+        """Add the ids that a study of statistics can still leave out, also if its table has lost them."""
+        if self._study.outline.task == STATISTICS and self._study.folder is not None:
+            from ledgerfed.tasks.statistics.snapshot import find_in_snapshot
+
+            for unit in find_in_snapshot(self._study.folder, self._units):
+                self.known.setdefault(unit, ())
 
     def _search_record_for_alike(self) -> None:
         """Add what only the record has: rows that are fixed, or that have left the table."""

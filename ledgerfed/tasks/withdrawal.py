@@ -11,7 +11,6 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.network.basis import NETWORK
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
-from ledgerfed.store.study_folders import is_study
 from ledgerfed.tasks.products import product_in
 
 ERASED, OBSTACLE = "erased encodings", "obstacle to rounds"
@@ -20,8 +19,8 @@ WAIT_SECONDS: Final = 300.0
 _REMEDIES: Final = {
     NETWORK: "its members' own clients read the data; remove the examples from your client's. What the "
     "network has learnt from them stays in its weights",
-    FORECAST: "it forecasts; remove the series from your table, and delete the forecasts that you stored "
-    "of it. Its earlier updates and the models made from them stay in the history",
+    FORECAST: "it forecasts, and leaves the series out when it next reads your table; delete the forecasts "
+    "that you stored of it. Its earlier updates and the models made from them stay in the history",
     STATISTICS: "it is a study, and all sums of its plan have the same rows: one without a patient would "
     "show that patient by difference. The totals stay in the history; leave the rows out of the next study",
 }
@@ -66,10 +65,10 @@ def require_withdrawals(home: Path) -> None:
     product = product_in(home)
     if product is None or product == RISK:
         return
-    if product == STATISTICS and is_study(home):
+    if product in (STATISTICS, FORECAST):
         raise ConfigurationError(
-            "a patient cannot be withdrawn from one study of statistics alone; leave out --study, which "
-            "reaches every study of this site that has not yet summed the patient"
+            "only a risk model's member withdraws by itself; use `lf.consortium(DIRECTORY).withdraw(ID)`, or "
+            "the command `ledgerfed withdraw ID`"
         )
     raise ConfigurationError(f"nobody can be withdrawn from the federation of {home}: {remedy_of(product)}")
 
@@ -110,6 +109,6 @@ class WithoutWithdrawals:
     directory: Path
 
     def withdraw(self, *ids: str | int, wait: float = WAIT_SECONDS) -> None:
-        """Raise ConfigurationError, which says how to take the data out by hand."""
+        """Raise ConfigurationError, which says how to take the data out."""
         del ids, wait
         require_withdrawals(self.directory)

@@ -34,10 +34,9 @@ def withdraw(
 ) -> None:
     """Withdraw a subject, such as a patient, for good.
 
-    It is kept out of the training and predictions of a risk federation, and its cached encodings are
-    erased. Your files are not changed. The answer names the first model without it, and what remains in the
-    history; the same command gives its state later. In a consortium it says of each study whether the
-    withdrawal has reached it.
+    It is kept out of all that your node has yet to compute, and its cached encodings are erased. Your files
+    are not changed. The answer says of each study whether the withdrawal has reached it. For a risk model it
+    names the first model without it, and what remains in the history; the same command gives its state later.
 
     To remove a member, use `ledgerfed remove`; to take your site out of a study, `ledgerfed study leave`.
 

@@ -27,10 +27,12 @@ from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import own_signer
+from ledgerfed.node.runtime.storage.member_record import MemberData
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.statistics.analysis_plan import read_plan
 from ledgerfed.protocol.totals import DeclaredSize
-from ledgerfed.tasks.statistics.snapshot import SNAPSHOT
+from ledgerfed.tasks.statistics.snapshot import SNAPSHOT, settle_rows, snapshot_rows
 from ledgerfed.transport import Peer
 
 TABLE = "age,arm,days,dead,ward\n" + "".join(
@@ -284,6 +286,27 @@ def test_the_founded_plan_holds_when_the_founder_edits_its_file():
     assert "a new plan needs a new --dir" in heard[0].detail
 
 
+def test_a_single_federation_leaves_out_whoever_withdraws_before_its_first_answer():
+    header, *rows = TABLE.splitlines()
+    lines = [f"patient_id,{header}\n", *(f"P{n},{row}\n" for n, row in enumerate(rows))]
+    Path("north.csv").write_text("".join(lines))
+    config = found_by_hand().config
+    site = Site(home=HOME, source=Source("north.csv"), tell=CallbackReporter(lambda _: None))
+    MemberData(site.source, index=0).write(HOME)
+
+    def answered():
+        return len(snapshot_rows(site, read_plan(config.basis)))
+
+    assert [answer.reach for answer in lf.consortium(HOME).withdraw("p0").studies] == ["reached"]
+    assert answered() == 10
+    Path("north.csv").write_text("".join(lines[:-1]))  # its row is deleted first, and is in the snapshot
+    assert "reached; none of its sums has the patient" in ok("withdraw", "P10").out
+    assert answered() == 9
+    settle_rows(site)
+    assert "not reached; " in ok("withdraw", "P5").out
+    assert answered() == 9
+
+
 def test_before_the_first_sum_a_member_sees_the_sizes_and_that_all_analyses_run():
     found_by_hand()
     member = lf.open(HOME)
@@ -292,7 +315,7 @@ def test_before_the_first_sum_a_member_sees_the_sizes_and_that_all_analyses_run(
     assert dict(member.results) == {}
     with pytest.raises(NotFoundError, match="'hazards' is still running"):
         member.results["hazards"]
-    with pytest.raises(ConfigurationError, match="would show that patient by difference"):
+    with pytest.raises(ConfigurationError, match=r"use `lf.consortium\(DIRECTORY\).withdraw"):
         member.withdraw("p1")
     assert "site0 16, site1 16" in ok("config", "show").out
     assert "(min_cell) is 3" in ok("terms").out

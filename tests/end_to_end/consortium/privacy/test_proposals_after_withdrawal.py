@@ -3,11 +3,11 @@
 import numpy as np
 import pandas as pd
 import pytest
-from support.federations.site_studies import patients, started, table_one
+from support.federations.site_studies import patients, rows_answered, started, table_one
 from support.harness.node_processes import called
 
 import ledgerfed as lf
-from ledgerfed.node.runtime.storage.withdrawal_record import add_to_record
+from ledgerfed.node.runtime.storage.withdrawal_record import add_to_record, read_record
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 GONE = "P000"
@@ -64,8 +64,10 @@ def test_a_forecast_proposal_does_not_follow_from_a_withdrawn_series(sites):
     assert with_series == without
 
 
-def test_one_study_of_statistics_points_to_the_withdrawal_from_all(sites):
+def test_a_patient_is_withdrawn_from_one_study_of_statistics_alone(sites):
     table_one(sites, "table", table := patients(sites.root / "a.csv", range(120)), offer={"least": 2})
-    started(sites, "table", table)
+    folder = started(sites, "table", table).folder
     ended = called("withdraw", GONE, "--study", "table", "--dir", str(sites.home("north")))
-    assert (ended.code != 0, "leave out --study" in ended.err) == (True, True)
+    assert (ended.code, "withdrawn from this study alone" in ended.out) == (0, True)
+    assert rows_answered(folder) == 119
+    assert not read_record(sites.home("north")).has(GONE)
