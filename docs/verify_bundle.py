@@ -2143,6 +2143,7 @@ class Descent:
             and self.has_excess
             and config["rules"] >= 13
         ]
+        self.patient_numbers = 2 if self.has_excess and config["rules"] >= 13 else 0
         self.kinds, self.ridge = 2 if own else 1, 19660 * self.p
         if self.basis["ridge"] != "auto":
             self.ridge = min(1 << 46, int(Fraction(self.basis["ridge"]) * ONE))
@@ -2169,7 +2170,9 @@ class Descent:
             self.mean_numbers
         )
         flags = [(1, 12 << 8)] * len(self.flags)
-        return [(self.p, gradient), *by_cell, (1, middle), (1, middle), (1, 1 << 30), *excess, *means, *flags]
+        patients = [(2, 1 << 30)] if self.patient_numbers else []
+        of_last_step = [*excess, *means, *flags, *patients]
+        return [(self.p, gradient), *by_cell, (1, middle), (1, middle), (1, 1 << 30), *of_last_step]
 
     def check_declared(self, member, cases, votes):
         """Check that a member may be in the sum with these cases and votes."""
@@ -2279,6 +2282,8 @@ class Descent:
     def stepped(self, fit, total):
         p, c, scale = self.p, len(self.cells), self.config["theta_scale"]
         counts, _, middles = map(sum, turned([*map(self.allowance, fit["cases"])]))
+        end = len(total) - self.patient_numbers
+        total, of_patients = total[:end], total[end:]
         end = len(total) - len(self.flags)
         total, of_flags = total[:end], total[end:]
         end = len(total) - self.mean_numbers
@@ -2328,9 +2333,9 @@ class Descent:
         for j, patients in zip(self.flags, of_flags, strict=True):
             if 10 * len(fit["members"]) + (patients >> 8) < 5:
                 fit["later"][j] = 0
-        return self.finished(fit, total[-1], whole, excess, of_modalities)
+        return self.finished(fit, total[-1], whole, excess, of_modalities, of_patients)
 
-    def finished(self, fit, events, whole, excess, of_modalities):
+    def finished(self, fit, events, whole, excess, of_modalities, of_patients):
         averaged, cases = (fit["steps"] + 1) // 2, min(LARGEST, sum(fit["cases"]))
         theta = [value // averaged for value in fit["later"]]
         groups, slope = [column["group"] for column in self.basis["columns"]], fit.get("slope", [])
@@ -2345,6 +2350,9 @@ class Descent:
             "design_effect": fit["design_effect"],
             "information": max(1, fit["counted"] // averaged),
         }
+        if of_patients:
+            told["patients"] = min(cases, max(0, of_patients[0]))
+            told["early_events"] = min(told["patients"], told["events"], max(0, of_patients[1]))
         told |= {"limit": fit["limit"]} if fit.get("limit", 0) > self.basis["limit"] else {}
         if excess**2 > 4 * whole * fit["design_effect"]:
             below = max(whole, 2 * whole + (excess if theta[-1] < 0 else -excess))

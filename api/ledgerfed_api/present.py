@@ -181,7 +181,7 @@ def _present_aggregation(document: dict[str, Any]) -> schemas.Aggregation:
 
 
 def _present_fit(document: dict[str, Any]) -> schemas.Fit:
-    return schemas.Fit(**{name: document[name] for name in schemas.Fit.model_fields})
+    return schemas.Fit(**{name: document[name] for name in schemas.Fit.model_fields if name in document})
 
 
 def fallen(view: View, found: RoundRecord) -> list[tuple[int, CertifiedRound]]:

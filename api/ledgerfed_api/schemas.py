@@ -368,6 +368,12 @@ class Fit(Schema):
         description="As the updates with weight declare; with secure aggregation all so far, 0 with noise"
     )
     events: int
+    patients: int | None = Field(
+        None, description="The subjects of those cases; only a descent has this total, from rules 13 on"
+    )
+    early_events: int | None = Field(
+        None, description="Those with the event; for survival times, within the horizon from their entry"
+    )
     design_effect: int = Field(description="By how much cases of one unit inflate variances, Q16")
 
 

@@ -110,10 +110,12 @@ def _of_series(config: FederationConfig) -> Iterator[str]:
 
 def _of_cases(config: FederationConfig) -> Iterator[str]:
     privacy, basis, nothing = config.privacy, read_risk_basis(config.basis), "no row and no id, but"
+    counts_subjects = rules_of(config).counts_subjects
     if privacy is None:
+        counts = "events, cases and patients" if counts_subjects else "events and cases"
         yield (
             f"{nothing} the sums of each feature over the cases with and without an event, "
-            "the cross-products of all features, the numbers of events and cases, and the accuracy here"
+            f"the cross-products of all features, the numbers of {counts}, and the accuracy here"
         )
         yield compose(
             "behind an update stand {} or more events and as many non-events{}, each from {} or more "
@@ -129,7 +131,10 @@ def _of_cases(config: FederationConfig) -> Iterator[str]:
         yield f"{nothing} shares of the sum of the patients' clipped features or gradients, with noise"
         return
     what = "clipped gradients" if config.has_descent else "gradients and information matrix"
-    yield f"{nothing} shares of the patients' summed {what}; the sums also show the number of events"
+    counts = (
+        "numbers of events and patients" if config.has_descent and counts_subjects else "number of events"
+    )
+    yield f"{nothing} shares of the patients' summed {what}; the sums also show the {counts}"
     if config.has_descent and rules_of(config).fits_unlike_columns:
         yield "where features are strongly correlated or sites unlike, shares of a sketch of their covariance"
     if privacy.shared_units:

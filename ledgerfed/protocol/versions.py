@@ -107,6 +107,8 @@ class CohortRules:
             standard normal, and they give them.
         counts_rare_flags: a descent gives no coefficient, and its cases no risk, where next to no patient has
             a flag; otherwise the coefficient is the noise of the gradients.
+        counts_subjects: open updates and descents count the subjects of any risk model, and those with the
+            event; otherwise only open updates with survival times do.
         spares_honest_sites: a descent's test of directions needs more evidence, and an open update that fully
             supports the base model does not contradict the others; otherwise chance rejects some honest ones.
         groups_errors_by_patient: rows that are known to be one patient's err alike, also if each has an id of
@@ -120,6 +122,7 @@ class CohortRules:
     steadies_own_model: bool = False
     frees_site_intercepts: bool = False
     counts_rare_flags: bool = False
+    counts_subjects: bool = False
     spares_honest_sites: bool = False
     groups_errors_by_patient: bool = False
 
@@ -379,6 +382,7 @@ RULES_13: Final = replace(
     starts_without_echo=True,
     frees_site_intercepts=True,
     counts_rare_flags=True,
+    counts_subjects=True,
     spares_honest_sites=True,
     groups_errors_by_patient=True,
     guards_pairs=True,

@@ -19,7 +19,6 @@ from ledgerfed.report.findings import main_limits, pluralize
 from ledgerfed.report.risk_sections import predicted
 from ledgerfed.results.risk.defence_notes import notes_on
 from ledgerfed.results.risk.figures import NO_DEVICE, RiskFigures, modality_use
-from ledgerfed.results.risk.heading import ABOUT_CASES, span_of_fit
 
 _ITEMS: Final = {
     "Title and introduction": (
@@ -131,9 +130,7 @@ def _describe_fit(risk: RiskFigures) -> dict[str, str]:
     outcome = f"The column “{basis.outcome}”, with or without the event."
     if basis.horizon:
         outcome = f"From an event log: {predicted(basis)}. Censoring is taken to be uninformative."
-    events = f"{last.fit.events:,} events{span_of_fit(basis)}"
-    numbers = f"For the fit, members declared {last.fit.cases:,} cases with {events}."
-    numbers += f" {ABOUT_CASES}"
+    numbers = last.describe_size(basis)
     if risk.is_noisy:
         numbers = "Under differential privacy, the fit's cases and events are not counted."
     return {

@@ -18,7 +18,8 @@ Rules:
 - from rules 9 on, the last sum also has the observed less the expected events under that mean. The bounds of
   a step cut the pull of a member with another event rate, so these give the global model an `offset`;
 - from rules 13 on, with site intercepts, it also tells where a case without a modality counts
-  (`modality_means`). And a flag that next to nobody has gets no coefficient (`rare_flags`);
+  (`modality_means`). And a flag that next to nobody has gets no coefficient (`rare_flags`). The sum ends
+  with the numbers of patients, and of those with the event, which change no coefficient;
 - the sum after that begins the next fit, and so does one under another configuration. Members decide whether
   they take part (`risk.model.secure.fit_patients`).
 """
@@ -36,6 +37,7 @@ from ledgerfed.consensus.newton.calibration import offset_after
 from ledgerfed.consensus.newton.gradient_steps import (
     BITS,
     MOST_CASES,
+    MOST_EVENTS,
     Allowance,
     Gradients,
     next_move,
@@ -104,6 +106,13 @@ def flag_blocks(before: BatchStart) -> tuple[Block, ...]:
     return ()
 
 
+def patients_block(before: BatchStart) -> tuple[Block, ...]:
+    """Return the bound of a member's numbers of patients and early events, if the next sum has them."""
+    if is_last_step(before) and rules_of(before.config).counts_subjects:
+        return (Block(2, MOST_EVENTS),)
+    return ()
+
+
 def asks_about_columns(before: BatchStart) -> bool:
     """Return whether the next sum has the votes on limit and correlation."""
     descent = standing(before)
@@ -121,7 +130,8 @@ def _direction_blocks(basis: RiskBasis) -> tuple[Block, ...]:
 
 def _step_blocks(before: BatchStart, cases: int) -> tuple[Block, ...]:
     of_gradients = Allowance.of(standing(before), cases).blocks(_basis(before))
-    return of_gradients + excess_block(before, cases) + modalities_block(before, cases) + flag_blocks(before)
+    of_model = excess_block(before, cases) + modalities_block(before, cases) + flag_blocks(before)
+    return of_gradients + of_model + patients_block(before)
 
 
 def _blocks(before: BatchStart) -> tuple[Block, ...]:
@@ -295,6 +305,9 @@ def _verdicts(levels: Mapping[int, int], rejected: tuple[int, ...]) -> tuple[Ver
 def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> BatchResult:
     basis, planned = _basis(before), before.privacy.steps or 1
     total, excess = opened.total, 0
+    of_patients: Sequence[int] = ()
+    for block in patients_block(before):  # one block or none
+        total, of_patients = total[: -block.size], total[-block.size :]
     of_flags: Sequence[int] = ()
     if flags := len(flag_blocks(before)):
         total, of_flags = total[:-flags], total[-flags:]
@@ -327,7 +340,16 @@ def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Batch
         after = replace(
             after, later=rare_flags.without_rare_flags(basis, of_flags, opened.members, after.later)
         )
-    return _finished(before, after, found, excess, of_modalities)
+    result = _finished(before, after, found, excess, of_modalities)
+    if of_patients and result.fit is not None:
+        return replace(result, fit=_with_patients(result.fit, *of_patients))
+    return result
+
+
+def _with_patients(fit: Fit, patients: int, early_events: int) -> Fit:
+    """Return the fit with these totals, within what its cases allow."""
+    patients = min(fit.cases, max(0, patients))
+    return replace(fit, patients=patients, early_events=min(patients, fit.events, max(0, early_events)))
 
 
 def _finished(

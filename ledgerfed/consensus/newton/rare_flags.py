@@ -18,7 +18,7 @@ from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 
 FEWEST_PATIENTS: Final = 5
 MOST_PATIENTS: Final = 20
-"""One member with so many patients keeps a flag, whatever the noise."""
+"""A single member with so many patients keeps a flag against four liars and a noise of 7 in the total."""
 SLACK: Final = 2
 """Noise can carry a member's number so far beyond its ends."""
 MIDDLE: Final = MOST_PATIENTS // 2

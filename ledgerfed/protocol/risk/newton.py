@@ -33,7 +33,7 @@ OWN_INTERCEPT: Final = "own_intercept"
 PATIENTS, EARLY_EVENTS = "patients", "early_events"
 """The measures of a verdict that repeat these keys of its update's summary."""
 _LATER_IN_SUMMARY: Final = ("marks", "limit", "calibration", PATIENTS, EARLY_EVENTS)
-_LATER_IN_FIT: Final = ("information", "limit", "offset", "apart", "means")
+_LATER_IN_FIT: Final = ("information", "limit", "offset", "apart", "means", PATIENTS, EARLY_EVENTS)
 _HEADER: Final = struct.Struct("<4sH")
 _Count = Annotated[int, 0, MAX_SAMPLES]
 _Share = Annotated[int, 0, ONE]
@@ -120,7 +120,8 @@ class Summary(Document):
     on, a member that cuts its columns at a wider `limit` than the basis's declares it. From rules 9 on,
     there is a `calibration` after the first round of a fit with a ridge or with site intercepts. From rules
     11 on, a member with survival times declares its `patients`, and the `early_events` within the horizon
-    from their entry, unless these are fewer than the basis's `min_events`.
+    from their entry, unless these are fewer than the basis's `min_events`. From rules 13 on, any other
+    member declares its `patients` too, and as `early_events` those who have a case with the event.
     """
 
     events: _Count = 0
@@ -175,6 +176,7 @@ class Fit(Record):
     Open rounds under rules 9 say which pairs of modalities are `apart`. They and descents may have an
     `offset` to the global model's intercept, Q16 (`consensus.newton.calibration`). A descent with site
     intercepts and several modalities has the `means` of these, Q16 (`consensus.newton.modality_means`).
+    From rules 13 on, a descent has the totals of the `patients` and `early_events` that `Summary` explains.
     """
 
     ridge: tuple[_Ridge, ...]
@@ -188,6 +190,8 @@ class Fit(Record):
     offset: _Offset | None = None
     apart: tuple[tuple[int, ...], ...] | None = None
     means: tuple[_Mean, ...] | None = None
+    patients: int | None = None
+    early_events: int | None = None
 
     def document(self) -> Any:
         """Return the JSON object; it has the keys of later rules only if they are set."""

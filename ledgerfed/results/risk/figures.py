@@ -31,6 +31,7 @@ from ledgerfed.results.risk.defences import Defences
 from ledgerfed.results.risk.heading import ABOUT_CASES, span_of_fit
 from ledgerfed.results.risk.odds_ratios import OddsRatio, odds_ratios
 from ledgerfed.results.risk.reported import LEVEL, PooledValidation, pooled_validation
+from ledgerfed.results.risk.subjects import Subjects, subjects_of
 
 ROUNDS: Final = 30
 """So many of the newest rounds show the convergence."""
@@ -67,6 +68,7 @@ class RiskRound:
         summaries: the summaries of its admitted updates, by registry index; none if the updates are hidden.
         refused: the members that were neither admitted nor absent.
         hidden: whether its updates were added by secure aggregation.
+        subjects: the patients or machines behind the fit; None if the members declare only cases.
     """
 
     number: int
@@ -74,6 +76,7 @@ class RiskRound:
     summaries: Mapping[int, Summary]
     refused: tuple[int, ...] = ()
     hidden: bool = False
+    subjects: Subjects | None = None
 
     @property
     def is_by_descent(self) -> bool:
@@ -84,13 +87,21 @@ class RiskRound:
         return self.fit.information is not None
 
     def describe_size(self, basis: RiskBasis | None) -> str:
-        """Return the fit's cases in a sentence, after their subjects where all members declare these."""
-        events = f"{'about ' if self.hidden else ''}{self.fit.events:,} events{span_of_fit(basis)}"
-        cases = f"{self.fit.cases:,} cases with {events}"
-        declared = [summary.patients for summary in self.summaries.values() if summary.patients is not None]
-        if declared and len(declared) == len(self.summaries):
-            cases = f"{sum(declared):,} subjects, who give {cases}"
-        return f"The model rests on {cases}, as the members declare. {ABOUT_CASES}"
+        """Return the fit's subjects and their events, where the members declare these, and then its cases."""
+        fit, subjects = self.fit, self.subjects
+        events = f"{'about ' if self.hidden else ''}{fit.events:,} events{span_of_fit(basis)}"
+        cases = f"{fit.cases:,} cases with {events}"
+        if subjects is None:
+            return f"The model rests on {cases}, as the members declare. {ABOUT_CASES}"
+        if subjects.count == fit.cases:
+            return f"The model rests on {fit.cases:,} subjects with {events}, as the members declare."
+        with_event = f"{subjects.qualifier}{subjects.with_event:,} of them with the event"
+        if basis is not None and is_validated_at_entry(basis):
+            with_event += " within the horizon from their entry"
+        return (
+            f"The model rests on {subjects.count:,} subjects, {with_event}, as the members declare. "
+            f"They give {cases}. {ABOUT_CASES}"
+        )
 
     @property
     def step(self) -> float:
@@ -229,7 +240,12 @@ def risk_round(manifest: Manifest, evidence: RoundEvidence, payload: Callable[[b
         if verdict.reason not in (Reason.ADMITTED, Reason.ABSENT)
     )
     return RiskRound(
-        number=manifest.round, fit=manifest.fit, summaries=summaries, refused=refused, hidden=is_hidden
+        number=manifest.round,
+        fit=manifest.fit,
+        summaries=summaries,
+        refused=refused,
+        hidden=is_hidden,
+        subjects=subjects_of(manifest),
     )
 
 

@@ -16,9 +16,9 @@ from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.risk.basis import RiskBasis, Shape
-from ledgerfed.protocol.risk.newton import EARLY_EVENTS, PATIENTS
 from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.results.risk.feature_words import parts_of
+from ledgerfed.results.risk.subjects import subjects_of
 
 MOST_NAMED: Final = 40
 """So many predictors are named, for a reader to spot one that does not belong."""
@@ -26,6 +26,7 @@ ABOUT_CASES: Final = (
     "A case is one subject, such as a patient, at one time, such as a visit. So a patient can be several "
     "cases, and one death several events."
 )
+_DECLARED: Final = "as the members declare"
 _OWN_COLUMNS: Final = "columns"
 """The encoder of the predictors that stand in the table of outcomes."""
 
@@ -59,18 +60,16 @@ def risk_heading(
     if events is None or cases is None:
         counts = ""
     elif units is None and is_validated_at_entry(basis):  # members declare periods at risk, not patients
-        counts = f" ({about}{_pluralize(events, 'event')} over all follow-up, as the members declare)"
+        counts = f" ({about}{_pluralize(events, 'event')} over all follow-up, {_DECLARED})"
     elif units is None:
         counts = f" ({about}{_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}"
-        counts += ", as the members declare,"
+        counts += f", {_DECLARED},"
         return compose("{} {}", _sentence(basis, event, counts, time_unit), ABOUT_CASES)
     elif units == cases:
         counts = f" ({_pluralize(events, 'event')}) in {units:,} {noun}"
     else:
         counts = f" in {units:,} {noun} ({units_with_event:,} with the event)"
-        of_cases = (
-            f"The {noun} give {cases:,} cases, one for each time of prediction; {events:,} have the event."
-        )
+        of_cases = _describe_cases(noun, cases, f"{events:,}")
         return compose("{} {}", _sentence(basis, event, counts, time_unit), of_cases)
     return _sentence(basis, event, counts, time_unit)
 
@@ -86,19 +85,26 @@ def certified_heading(
     newest = next((manifest for manifest in reversed(manifests) if manifest.fit is not None), None)
     if newest is None or newest.fit is None or not newest.fit.cases:  # differential privacy counts nothing
         return risk_heading(basis, event, time_unit=times)
-    declared = [dict(verdict.measures) for verdict in newest.verdicts if verdict.weight]
-    if not (declared and all(PATIENTS in measures for measures in declared)):
-        fit = newest.fit
-        is_hidden = fit.information is not None
+    fit, subjects = newest.fit, subjects_of(newest)
+    is_hidden = fit.information is not None
+    if subjects is None:
         return risk_heading(
             basis, event, events=fit.events, cases=fit.cases, time_unit=times, may_have_noise=is_hidden
         )
-    early_events = sum(measures.get(EARLY_EVENTS, 0) for measures in declared)
-    events = f"{_pluralize(early_events, 'event')} within that time"
-    if not all(EARLY_EVENTS in measures for measures in declared):  # a member does not declare a few
-        events = f"at least {events}"
-    patients = sum(measures[PATIENTS] for measures in declared)
-    return _sentence(basis, event, f" ({events}) in {patients:,} subjects, as the members declare,", times)
+
+    declared = f"in {subjects.count:,} subjects"
+    events = subjects.qualifier + _pluralize(subjects.with_event, "event")
+    if is_validated_at_entry(basis):
+        return _sentence(basis, event, f" ({events} within that time) {declared}, {_DECLARED},", times)
+    if subjects.count == fit.cases:
+        return _sentence(basis, event, f" ({events}) {declared}, {_DECLARED},", times)
+    counts = f" {declared} ({subjects.qualifier}{subjects.with_event:,} with the event), {_DECLARED},"
+    of_cases = _describe_cases("subjects", fit.cases, f"{'about ' if is_hidden else ''}{fit.events:,}")
+    return compose("{} {}", _sentence(basis, event, counts, times), of_cases)
+
+
+def _describe_cases(noun: str, cases: int, events: str) -> str:
+    return f"The {noun} give {cases:,} cases, one for each time of prediction; {events} have the event."
 
 
 def units_in_words(proposal: StudyProposal | None) -> list[str]:

@@ -57,6 +57,15 @@ def test_liars_at_their_bound_cannot_drop_a_flag_that_the_honest_members_have(me
     assert rare_flags.without_rare_flags(basis, [total], members, theta) == theta
 
 
+def test_a_single_member_keeps_its_flag_against_four_liars_and_much_noise():
+    basis, members, liars, noise = trained(0).trained.basis, 13, 4, -7
+    honest = rare_flags.MOST_PATIENTS + noise - (members - liars) * rare_flags.MIDDLE << rare_flags.BITS
+    total = honest - liars * rare_flags.BLOCK.radius
+    theta = (1,) * basis.width
+    assert rare_flags.without_rare_flags(basis, [total], members, theta) == theta
+    assert rare_flags.without_rare_flags(basis, [total - 1], members, theta) != theta
+
+
 @pytest.mark.ci
 @pytest.mark.integration
 def test_both_verifiers_replay_a_dropped_flag(tmp_path):

@@ -12,6 +12,7 @@ from ledgerfed.data.censoring import censoring_weights, concordance
 from ledgerfed.data.gain import Losses, gain_over_units
 from ledgerfed.data.metrics import all_measures, auroc
 from ledgerfed.data.modalities.encoder import Flags
+from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.wording import Wording, compose
 from ledgerfed.protocol.risk.basis import RiskBasis
@@ -107,6 +108,12 @@ def measured_cases(basis: RiskBasis, cohort: Cohort) -> Flags:
     if is_validated_at_entry(basis):
         return np.asarray(time_since_first_case(cohort) == 0)
     return np.ones(len(cohort), np.bool_)
+
+
+def count_subjects(basis: RiskBasis, cohort: Cohort) -> tuple[int, int]:
+    """Return how many subjects a cohort has, and how many of them have a measured case with the event."""
+    has_event = measured_cases(basis, cohort) & (cohort.y == 1)
+    return count_patients(cohort.subject), count_patients(cohort.subject, has_event)
 
 
 def time_since_first_case(cohort: Cohort) -> Floats:

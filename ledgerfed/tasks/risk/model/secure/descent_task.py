@@ -25,6 +25,7 @@ from ledgerfed.consensus.newton.descent import (
     flag_blocks,
     is_last_step,
     modalities_block,
+    patients_block,
     standing,
 )
 from ledgerfed.consensus.newton.gradient_steps import Allowance
@@ -50,6 +51,7 @@ from ledgerfed.tasks.risk.model.secure.gradients import (
     flag_numbers,
     gradient_of,
     modality_numbers,
+    patient_numbers,
     sketch_numbers,
 )
 from ledgerfed.tasks.risk.model.secure.sketch import is_correlated
@@ -222,10 +224,10 @@ def _answer_step(
         whitening=Whitening.of(basis, descent),
     )
 
+    # Only the first fit's events are exact: the difference of two totals would be those of a few patients.
+    noise_seed = seed if descent.number > 1 else None
     events = 0
     if is_last_step(before):
-        # Only the first fit's total is exact: the difference of two would be the events of a few patients.
-        noise_seed = seed if descent.number > 1 else None
         events = round(event_count(cohort, noise_seed) * declared_cases / true_cases)
     values = [*gradient, events]
 
@@ -242,6 +244,9 @@ def _answer_step(
         )
     if flag_blocks(before):
         values += flag_numbers(cohort, basis, members=len(descent.members), seed=seed)
+    if patients_block(before):
+        counts = patient_numbers(cohort, basis, noise_seed)
+        values += (round(count * declared_cases / true_cases) for count in counts)
     return tuple(values)
 
 

@@ -43,6 +43,7 @@ from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.cases.units import Design, first_statistic_columns, modality_of_columns
 from ledgerfed.tasks.risk.model.imputation import absent_modalities, along_coefficients, impute_locally
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
+from ledgerfed.tasks.risk.model.measures.measuring import count_subjects
 from ledgerfed.tasks.risk.model.measures.validation import design_effect_in
 from ledgerfed.tasks.risk.model.newton import profile_residuals, site_intercept
 from ledgerfed.tasks.risk.model.secure.sketch import in_whitened, sketch_of
@@ -199,10 +200,21 @@ def sketch_numbers(cohort: Cohort, basis: RiskBasis, descent: Descent, cases: in
 
 def event_count(cohort: Cohort, seed: bytes | None = None) -> int:
     """Return the number that ends a member's update in the last step; with a `seed` it has noise."""
-    events = cohort.events
+    return _add_noise(cohort.events, b"events", seed)
+
+
+def patient_numbers(cohort: Cohort, basis: RiskBasis, seed: bytes | None = None) -> tuple[int, int]:
+    """Return a member's numbers of patients and early events; with a `seed` the second has noise."""
+    patients, early_events = count_subjects(basis, cohort)
+    if patients == len(cohort):  # these are its events again, and two noises could be averaged
+        return patients, event_count(cohort, seed)
+    return patients, _add_noise(early_events, b"early events", seed)
+
+
+def _add_noise(events: int, purpose: bytes, seed: bytes | None) -> int:
     if seed is not None:
         # The sampling error of a count is its root. The 1 gives a member without events noise too.
-        noise = NOISE * np.sqrt(events + 1) * _draw_normal(b"events" + seed, 1)[0]
+        noise = NOISE * np.sqrt(events + 1) * _draw_normal(purpose + seed, 1)[0]
         events += round(float(noise))
     return min(events, MOST_EVENTS)
 
