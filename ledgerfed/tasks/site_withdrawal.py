@@ -262,8 +262,6 @@ class _Study:
             self._search_history(units)
         with suppress(LedgerFedError):  # likewise
             self._search_table()
-        with suppress(LedgerFedError):  # likewise
-            self._search_snapshot()
         self._search_record_for_alike()
 
     def has_twin(self, unit: str) -> bool:
@@ -323,7 +321,7 @@ class _Study:
             return
         asked = {*map(plain, self._units), *map(compact, self._units)}
         names = sorted(name for name in patients.names if plain(name) in asked or compact(name) in asked)
-        if is_fixed and not self.doubt:  # a single federation keeps no record
+        if is_fixed:
             names = sorted(recorded_ids(self._study, names)[0])
         present = {*map(plain, names)}
         for unit in self._units:
@@ -332,14 +330,6 @@ class _Study:
                 self.known.setdefault(unit, ())
             if alike:
                 self.alike[unit] = alike
-
-    def _search_snapshot(self) -> None:
-        """Add the ids that a study of statistics can still leave out, also if its table has lost them."""
-        if self._study.outline.task == STATISTICS and self._study.folder is not None:
-            from ledgerfed.tasks.statistics.snapshot import find_in_snapshot
-
-            for unit in find_in_snapshot(self._study.folder, self._units):
-                self.known.setdefault(unit, ())
 
     def _search_record_for_alike(self) -> None:
         """Add what only the record has: rows that are fixed, or that have left the table."""

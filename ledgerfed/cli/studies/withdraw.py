@@ -43,6 +43,8 @@ def withdraw(
     Example: ledgerfed withdraw P023
     """
     from ledgerfed.sdk.datasets import id_readers
+    from ledgerfed.store.study_folders import is_study
+    from ledgerfed.tasks.products import product_in
     from ledgerfed.tasks.site_withdrawal import answers_for_itself, has_studies, withdraw_everywhere
 
     tell = TerminalReporter(as_json=as_json)
@@ -53,6 +55,10 @@ def withdraw(
     is_one_study = not has_studies(directory)  # also a study's folder; the root study's record is the site's
     if is_one_study and answers_for_itself(directory):
         _by_its_task(directory, ids, as_json=as_json)
+    elif is_one_study and ids and not is_study(directory) and product_in(directory) is None:
+        from ledgerfed.tasks.early_withdrawal import withdraw_before_founding
+
+        _emit_answers(withdraw_before_founding(directory, ids), as_json=as_json)
     elif is_one_study:
         _in_one(directory, ids, wait, tell, as_json=as_json)
     elif ids:

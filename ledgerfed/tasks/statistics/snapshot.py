@@ -11,13 +11,10 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.data.modalities.patients.same_ids import plain
-from ledgerfed.data.modalities.patients.withdrawn import short_hash
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, LedgerFedError
 from ledgerfed.membership.modality_tables import Places
@@ -126,14 +123,6 @@ def settle_rows(site: Site) -> bool:
 def is_final(home: Path) -> bool:
     """Return whether a study's rows can lose no further patient; StoreError: the snapshot is damaged."""
     return (home / SNAPSHOT).exists() and not Rows.load(home / SNAPSHOT)[0].ids
-
-
-def find_in_snapshot(home: Path, units: Sequence[str]) -> list[str]:
-    """Return those of the ids that a study's snapshot has until it is final; raises as `is_final`."""
-    if not (home / SNAPSHOT).exists():
-        return []
-    hashes = set(Rows.load(home / SNAPSHOT)[0].ids)
-    return [unit for unit in units if short_hash(plain(unit).encode()).hex() in hashes]
 
 
 def leaves_out(home: Path, unit: str) -> bool:

@@ -27,7 +27,7 @@ from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import own_signer
-from ledgerfed.node.runtime.storage.member_record import MemberData
+from ledgerfed.node.runtime.studies.running.limits import SiteLimits
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.statistics.analysis_plan import read_plan
@@ -286,13 +286,18 @@ def test_the_founded_plan_holds_when_the_founder_edits_its_file():
     assert "a new plan needs a new --dir" in heard[0].detail
 
 
-def test_a_single_federation_leaves_out_whoever_withdraws_before_its_first_answer():
+def write_table_with_ids():
     header, *rows = TABLE.splitlines()
     lines = [f"patient_id,{header}\n", *(f"P{n},{row}\n" for n, row in enumerate(rows))]
     Path("north.csv").write_text("".join(lines))
+    return lines
+
+
+def test_a_single_federation_leaves_out_whoever_withdraws_before_its_first_answer():
+    lines = write_table_with_ids()
     config = found_by_hand().config
     site = Site(home=HOME, source=Source("north.csv"), tell=CallbackReporter(lambda _: None))
-    MemberData(site.source, index=0).write(HOME)
+    SiteLimits(site, config, own_signer(HOME).address)  # as the node does when it starts
 
     def answered():
         return len(snapshot_rows(site, read_plan(config.basis)))
@@ -304,7 +309,22 @@ def test_a_single_federation_leaves_out_whoever_withdraws_before_its_first_answe
     assert answered() == 9
     settle_rows(site)
     assert "not reached; " in ok("withdraw", "P5").out
+    assert "not reached; " in ok("withdraw", "P5").out
+    assert "reached; none of its sums has the patient" in ok("withdraw", "P10").out
+    assert "cannot be searched" not in called("withdraw", "P50").err
     assert answered() == 9
+
+
+def test_a_patient_who_withdraws_before_the_founding_is_in_no_answer():
+    write_table_with_ids()
+    ok(*INIT, "--option", "plan=plan.toml")
+    assert "not among the ids in 'patient_id', so nobody was withdrawn" in called("withdraw", "P3", "P30").err
+    assert "reached; it is not founded yet" in ok("withdraw", "P4").out
+    FILE.unlink()
+    assert "it is enough to delete the patient's rows" in called("withdraw", "P5").err
+    config = found_by_hand().config
+    site = Site(home=HOME, source=Source("north.csv"), tell=CallbackReporter(lambda _: None))
+    assert len(snapshot_rows(site, read_plan(config.basis))) == 10
 
 
 def test_before_the_first_sum_a_member_sees_the_sizes_and_that_all_analyses_run():

@@ -7,8 +7,8 @@ Rules:
 - before its first sum, a study also waits until every site that it would expose is provided for
   (`runtime.studies.review.exposure`), and until the site knows what `min_cell` means now. It gets nothing
   while its task would use a patient who has withdrawn;
-- patients are recorded when the node starts, and when a table has changed. A directory without studies and
-  without a policy records none.
+- patients are recorded when the node starts, and when a table has changed. Without studies and without a
+  policy, only statistics record them, once, since their table cannot tell later whom their sums have.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ from ledgerfed.node.runtime.studies.review.site_view import withdrawn_among
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.protocol.task import CONSORTIUM, STATISTICS
 from ledgerfed.store.study_folders import STUDIES, is_study
 
 SETTLED_SECONDS: Final = 1.0
@@ -70,7 +70,7 @@ class SiteLimits:
         self._exposures = Exposures(self._home)
         self._found: tuple[object, list[Exposure]] = None, []
         self._gone: tuple[object, list[str]] = None, []
-        if self._is_watched(config):  # before a task fixes its rows
+        if self._is_watched(config) or config.task_name == STATISTICS:  # before a task fixes its rows
             self._record(config, self._study())
 
     def __call__(self, config: FederationConfig, members: tuple[bytes, ...], has_begun: bool) -> str | None:
@@ -98,6 +98,10 @@ class SiteLimits:
 
     def _is_watched(self, config: FederationConfig) -> bool:
         has_limits = (self._home / STUDIES).exists() or os.path.lexists(self._policy_path)
+        if self._is_plug_in and not has_limits:
+            from ledgerfed.node.runtime.storage.withdrawal_record import FILE
+
+            has_limits = (self._home / FILE).exists()
         return has_limits and config.task_name != CONSORTIUM
 
     def _outline(self, config: FederationConfig) -> Outline:
