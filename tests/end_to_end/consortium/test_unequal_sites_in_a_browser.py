@@ -42,7 +42,7 @@ write.csv(with(rows, data.frame(age, sex = ifelse(sex == 1, "male", "female"), d
   arm = ifelse(rx == "Lev+5FU", "treated", "control"), died = status)), row.names = FALSE)"""
 REFERENCE = """library(survival); rows <- read.csv(commandArgs(TRUE))
 cox <- coef(summary(coxph(Surv(days, died) ~ age + sex + arm + strata(site), rows)))
-odds <- coef(summary(glm(died ~ age + sex + arm, binomial, rows)))[-1, ]
+odds <- coef(summary(glm(died ~ age + sex + arm + site, binomial, rows)))[2:4, ]
 write.csv(data.frame(rbind(cox[, c(1, 3)], odds[, 1:2]), row.names = NULL), row.names = FALSE)"""
 
 
