@@ -49,7 +49,7 @@ _ITEMS: Final = {
     ),
     "Results": (
         ("20", "Participants", "A flow diagram, and Table 1 of both cohorts; the task statistics makes one."),
-        ("21", "Numbers analysed", "The number of patients, if one can have several cases."),
+        ("21", "Numbers analysed", "The number of patients, where only cases are recorded."),
         ("22", "Model specification", "Where others get the model, and on which terms."),
         ("23", "Performance", "Results for the subgroups that matter, if section 1 lacks them."),
         ("24", "Model updating", "Any model that was changed after a validation, and how well it does."),

@@ -22,13 +22,14 @@ from ledgerfed.display.wording import column_name, compose
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.statement import ANSWERS
+from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.report import risk_plots
 from ledgerfed.report.page_reader import PageReader
 from ledgerfed.report.prose import continued, nested, prose, sentence
 from ledgerfed.results.risk.defence_notes import is_grave, notes_on
 from ledgerfed.results.risk.feature_words import change_words, term_words
 from ledgerfed.results.risk.figures import NOISY, UNREPORTED, RiskFigures, modality_use
-from ledgerfed.results.risk.heading import ABOUT_CASES, horizon_in_words, odds_in_words, span_of_fit
+from ledgerfed.results.risk.heading import about_cases, horizon_in_words, odds_in_words, span_of_fit
 from ledgerfed.results.risk.odds_ratios import in_round_steps
 from ledgerfed.results.sums import SumFigures, given_up_words, verified_words
 
@@ -44,6 +45,7 @@ _OF_WINDOWS: Final = {
     "age": "the time since the newest value",
 }
 """The statistics of the encoder "window" whose names do not say it."""
+_AT_ENTRY: Final = "Each subject, such as a patient, is one case here, measured at its entry."
 _MOST_TENSORS: Final = 100
 """So many of a network's tensors are listed."""
 
@@ -85,7 +87,7 @@ def risk_sections(
             modalities=modality_use(basis, last.summaries),
             changes={key: change_words(basis, column) for key, column in columns.items()},
             meanings=_explain_names(basis, is_in_words=reader is not None),
-            about_cases=ABOUT_CASES,
+            about_cases=_AT_ENTRY if is_validated_at_entry(basis) else about_cases(basis),
             odds_of=reader.name(odds_in_words(basis)) if reader else odds_in_words(basis),
             span_of_fit=span_of_fit(basis),
             unreported=UNREPORTED,

@@ -197,7 +197,9 @@ def test_odds_ratios_with_a_horizon_are_of_the_hazard_and_a_fit_counts_all_follo
     assert of_hazard in "\n".join(ratio_lines(terms, fed.basis, 95, 20))
     fit = fed.trained.rounds.decided[-1].fit
     assert fit.events > (table.y.eq(1) & (table.ds <= 190)).sum()
-    assert f"with {fit.events} events over all follow-up" in RiskRound(1, fit, {}).describe_size(fed.basis)
+    size = RiskRound(1, fit, {}).describe_size(fed.basis)
+    assert f"with {fit.events} events over all follow-up" in size
+    assert ("at risk for one horizon" in size, "visit" in size) == (True, False)
 
 
 def test_a_certified_heading_counts_patients_and_the_events_within_the_horizon(survival):

@@ -28,7 +28,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.results.risk.defence_notes import member_rows, notes_on
 from ledgerfed.results.risk.defences import Defences
-from ledgerfed.results.risk.heading import ABOUT_CASES, span_of_fit
+from ledgerfed.results.risk.heading import about_cases, span_of_fit
 from ledgerfed.results.risk.odds_ratios import OddsRatio, odds_ratios
 from ledgerfed.results.risk.reported import LEVEL, PooledValidation, pooled_validation
 from ledgerfed.results.risk.subjects import Subjects, subjects_of
@@ -92,7 +92,7 @@ class RiskRound:
         events = f"{'about ' if self.hidden else ''}{fit.events:,} events{span_of_fit(basis)}"
         cases = f"{fit.cases:,} cases with {events}"
         if subjects is None:
-            return f"The model rests on {cases}, as the members declare. {ABOUT_CASES}"
+            return f"The model rests on {cases}, as the members declare. {about_cases(basis)}"
         if subjects.count == fit.cases:
             return f"The model rests on {fit.cases:,} subjects with {events}, as the members declare."
         with_event = f"{subjects.qualifier}{subjects.with_event:,} of them with the event"
@@ -100,7 +100,7 @@ class RiskRound:
             with_event += " within the horizon from their entry"
         return (
             f"The model rests on {subjects.count:,} subjects, {with_event}, as the members declare. "
-            f"They give {cases}. {ABOUT_CASES}"
+            f"They give {cases}. {about_cases(basis)}"
         )
 
     @property

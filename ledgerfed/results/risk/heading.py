@@ -22,10 +22,6 @@ from ledgerfed.results.risk.subjects import subjects_of
 
 MOST_NAMED: Final = 40
 """So many predictors are named, for a reader to spot one that does not belong."""
-ABOUT_CASES: Final = (
-    "A case is one subject, such as a patient, at one time, such as a visit. So a patient can be several "
-    "cases, and one death several events."
-)
 _DECLARED: Final = "as the members declare"
 _OWN_COLUMNS: Final = "columns"
 """The encoder of the predictors that stand in the table of outcomes."""
@@ -64,7 +60,7 @@ def risk_heading(
     elif units is None:
         counts = f" ({about}{_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}"
         counts += f", {_DECLARED},"
-        return compose("{} {}", _sentence(basis, event, counts, time_unit), ABOUT_CASES)
+        return compose("{} {}", _sentence(basis, event, counts, time_unit), about_cases(basis))
     elif units == cases:
         counts = f" ({_pluralize(events, 'event')}) in {units:,} {noun}"
     else:
@@ -142,6 +138,19 @@ def odds_in_words(basis: RiskBasis) -> str:
         return compose("“{}” within {}", outcome, horizon_in_words(basis))
     template = "the hazard of “{}” in each of {} intervals that together span {}"
     return compose(template, outcome, basis.parts, horizon_in_words(basis))
+
+
+def about_cases(basis: RiskBasis | None) -> str:
+    """Return the sentences that explain what a case of this model's fit is."""
+    if basis is not None and is_validated_at_entry(basis):
+        return (
+            "A case is one subject, such as a patient, at risk for one horizon. So a patient who is followed "
+            "for longer is several cases."
+        )
+    return (
+        "A case is one subject, such as a patient, at one time, such as a visit. So a patient can be several "
+        "cases, and one death several events."
+    )
 
 
 def span_of_fit(basis: RiskBasis | None) -> str:
