@@ -4,7 +4,6 @@ The fifth site has far fewer events than the model predicts. With SCREENSHOTS=DI
 """
 
 import json
-import os
 import re
 from xml.etree import ElementTree
 
@@ -16,7 +15,7 @@ from support.federations.consortium import running
 from support.harness.chromium import visiting
 from support.harness.node_processes import called
 from support.harness.ports import reserved_port
-from support.harness.review_forms import confirm_codebook
+from support.harness.review_forms import confirm_codebook, look
 from support.harness.waiting import until
 from support.histories.second_verifier import refusal
 
@@ -61,16 +60,6 @@ def open_as_custodian(browser, sites, site, study):
     browser.get(f"{url}/studies/{study}")
     browser.sees("Who has answered")
     return url
-
-
-def look(browser, name):
-    for width in (390, 1100):
-        browser.as_wide_as(width, 1900)
-        browser.execute_script("scrollTo(0, 0)")
-        assert browser.execute_script("return document.documentElement.scrollWidth") <= width, name
-    if kept := os.environ.get("SCREENSHOTS"):
-        browser.save_screenshot(f"{kept}/{name}.png")
-    assert browser.obstacles() == [], name
 
 
 def check_and_sign(browser, label, picture, *boxes):
