@@ -12,7 +12,7 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.membership.data_use import KnownBy
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime.storage.default_paths import DEFAULT_FILE
-from ledgerfed.node.runtime.storage.directory import own_signer, remembered
+from ledgerfed.node.runtime.storage.directory import ASKED, asked_with, require_home
 from ledgerfed.node.runtime.storage.withdrawal_record import add_to_record, read_record
 from ledgerfed.tasks.site_withdrawal import Reach, SiteWithdrawal, StudyReach
 from ledgerfed.tasks.table_patients import table_patients
@@ -27,7 +27,7 @@ def withdraw_before_founding(home: Path, ids: Sequence[str | int]) -> SiteWithdr
     Raises:
         NotFoundError: the directory is no node's, or its table is not known to have an id.
     """
-    own_signer(home)  # a mistyped directory gets no record
+    require_home(home)
     units, source, before = units_of(ids), _own_table(home), read_record(home)
     patients = table_patients(source, [source.series] if source.series else [], by_heading=True)
     if patients.known_by is not KnownBy.IDS:
@@ -36,7 +36,8 @@ def withdraw_before_founding(home: Path, ids: Sequence[str | int]) -> SiteWithdr
     for unit in units:
         if plain(unit) not in present and not before.has(unit):
             raise NotFoundError(
-                f"{unit!r} is not among {patients.how}, so nobody was withdrawn; check the id. {_REMEDY}"
+                f"your table has no {unit!r} among {patients.how}, so nobody was withdrawn; "
+                f"check the id. {_REMEDY}"
             )
 
     add_to_record(home, dict.fromkeys(units, ()))
@@ -46,14 +47,17 @@ def withdraw_before_founding(home: Path, ids: Sequence[str | int]) -> SiteWithdr
 
 
 def _own_table(home: Path) -> Source:
-    """Return the table that a partner has joined with, or that the founder's file in this folder names."""
-    member = remembered(home) or (read_founder(DEFAULT_FILE) if DEFAULT_FILE.is_file() else None)
-    if member is None:
+    """Return the table that a partner has asked to join with, or that of the founder's file here."""
+    source = None
+    if (home / ASKED).exists():
+        source = asked_with(home)
+    elif DEFAULT_FILE.is_file():
+        founder = read_founder(DEFAULT_FILE)
+        if founder.client is None or founder.client.client is None:  # its own code reads its data by itself
+            source = founder.source
+    if source is None or not source.place:
         raise NotFoundError(
-            f"nobody was withdrawn, since {home} names no table and this folder has no {DEFAULT_FILE}. "
-            f"{_REMEDY}"
+            f"nobody was withdrawn, since neither {home} nor a {DEFAULT_FILE} in this folder names a table "
+            f"that the node reads. {_REMEDY}"
         )
-    has_own_code = member.client is not None and member.client.client is not None
-    if has_own_code or not member.source.place:
-        raise NotFoundError(f"nobody was withdrawn, since your own client reads the data. {_REMEDY}")
-    return member.source
+    return source

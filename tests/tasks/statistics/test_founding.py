@@ -27,6 +27,7 @@ from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import own_signer
+from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.node.runtime.studies.running.limits import SiteLimits
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.federation import Federation
@@ -221,6 +222,18 @@ def test_a_partner_hears_plan_terms_and_size_before_it_asks_and_the_approver_see
 
 
 @pytest.mark.integration
+def test_a_partner_that_waits_for_the_founding_withdraws_by_its_own_table():
+    Path("south.csv").write_text("".join(write_table_with_ids()).replace("\nP", "\nS"))
+    ok(*INIT, "--option", "plan=plan.toml")
+    own_signer(HOME)
+    with door() as (invitation, _):
+        heard_until_asked(invitation, "south.csv")
+    assert "your table has no 'P4'" in called("withdraw", "P4", "--dir", "south").err
+    assert "reached; it is not founded yet" in ok("withdraw", "S4", "--dir", "south").out
+    assert read_record(Path("south")).has("S4")
+
+
+@pytest.mark.integration
 def test_a_partner_whose_table_does_not_fit_asks_for_nothing():
     ok(*INIT, "--option", "plan=plan.toml")
     Path("south.csv").write_text(TABLE.replace("treated", "placebo", 1))
@@ -318,7 +331,13 @@ def test_a_single_federation_leaves_out_whoever_withdraws_before_its_first_answe
 def test_a_patient_who_withdraws_before_the_founding_is_in_no_answer():
     write_table_with_ids()
     ok(*INIT, "--option", "plan=plan.toml")
-    assert "not among the ids in 'patient_id', so nobody was withdrawn" in called("withdraw", "P3", "P30").err
+    assert "no node has been started in nod" in called("withdraw", "P3", "--dir", "nod").err
+    assert not Path("nod").exists()
+    own_signer(HOME)
+    assert (
+        "no 'P30' among the ids in 'patient_id', so nobody was withdrawn"
+        in called("withdraw", "P3", "P30").err
+    )
     assert "reached; it is not founded yet" in ok("withdraw", "P4").out
     FILE.unlink()
     assert "it is enough to delete the patient's rows" in called("withdraw", "P5").err

@@ -35,7 +35,7 @@ from ledgerfed.data.tables.profile import Survey, survey
 from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.table import JOIN
 from ledgerfed.display.notes import decisive, routine
-from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, shown_url
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tasks.forecast.model.training.local import Reading, prepare, until, windows
 from ledgerfed.tasks.forecast.model.training.modalities import (
@@ -68,7 +68,7 @@ def read_rows(
     Raises:
         NotFoundError, InvalidValueError, ConfigurationError: a file is missing, or does not fit the basis.
     """
-    rows = _drop_withdrawn(read_member(source, basis), work.withdrawn(), source)
+    rows = _drop_withdrawn(read_member(source, basis), work.withdrawn())
     if not basis.encodings and not places:
         return rows
     agreed = [encoding.name for encoding in basis.encodings]
@@ -89,14 +89,14 @@ def read_rows(
     return replace(rows, panels=added.panels, notes=(*rows.notes, *notes, *added.notes))
 
 
-def _drop_withdrawn(rows: MemberRows, withdrawn: Withdrawn, source: Source) -> MemberRows:
+def _drop_withdrawn(rows: MemberRows, withdrawn: Withdrawn) -> MemberRows:
     """Return the series that the site has not withdrawn from all use; InvalidValueError: none is left."""
     dropped = set(compress(rows.table, withdrawn.among(rows.table)))  # `table` has each series by name
     if not dropped:
         return rows
     panels = tuple(panel for panel in rows.panels if panel.name not in dropped)
     if not panels:
-        raise InvalidValueError(f"all series of {shown_url(source.place)} are withdrawn; name another table")
+        raise InvalidValueError("all series of your table are withdrawn; name another table")
     table = {name: series for name, series in rows.table.items() if name not in dropped}
     note = f"left out {len(dropped)} of {len(rows.table)} series, which this site has withdrawn"
     return replace(rows, panels=panels, table=table, notes=(*rows.notes, note))
