@@ -500,14 +500,14 @@ def check_evidence(turn, evidence, depth, home, blobs):
         leaf = H(b"\x00LF1C" + home + at + words(*parts))
         same(f"the opened leaf of member {item['index']}", leaf, leaves[item["index"]])
     faults, heard = faults_of(committee), {item["index"] for item in evidence["reveals"]}
-    need(enough(heard, committee, 2 * faults + 1), "too few validators revealed their scores")
+    need(enough(heard, committee, 2 * faults + 1), "too few committee members revealed their scores")
     need(not heard & turn["silenced"], "scores of somebody with a proven fault are heard")
     holders = {
         i: [r["index"] for r in evidence["reveals"] if r["scores"][i] != min(NOT_SCORED)] for i in leaves
     }
     held = {index for index, who in holders.items() if enough(who, committee, faults + 1)}
     openings = {item["index"]: item for item in evidence["openings"] if item["index"] in held}
-    need(held == {*openings}, "an update that f + 1 validators hold is left out")
+    need(held == {*openings}, "an update that f + 1 committee members hold is left out")
     need(all(item["update_hash"] in blobs for item in openings.values()), "a payload is missing")
     return openings
 
@@ -1106,8 +1106,8 @@ def check_scores(turn, config, evidence, manifest, openings, blobs):
             said, score = [own[i] for who, own in true.items() if who != i and i in own], verdict["score"]
             need(
                 score is None or min(said) - TOLERANCE <= score <= max(said) + TOLERANCE,
-                f"validators {liars} signed false scores in round {turn['number']}: member {i} got {score}, "
-                f"and the updates give {said}; do not use the models from this round on",
+                f"committee members {liars} signed false scores in round {turn['number']}: member {i} got "
+                f"{score}, and the updates give {said}; do not use the models from this round on",
             )
     return found
 

@@ -87,9 +87,9 @@ class Genesis(Schema):
     model: Hash
     reputation_root: Hash
     transcript: Hash
-    committee: list[int] = Field(description="Registry indices of the validators of epoch 0, by seat")
+    committee: list[int] = Field(description="Registry indices of the committee members of epoch 0, by seat")
     committee_members: Names = []
-    quorum: int = Field(description="How many validators must sign an outcome in epoch 0")
+    quorum: int = Field(description="How many committee members must sign an outcome in epoch 0")
     depth: int = Field(description="Depth of the Merkle trees; no epoch changes it")
     min_updates: int = Field(description="Fewest leaves that a round may be sealed with in epoch 0")
     windows: Windows = Field(description="No epoch changes them")
@@ -125,11 +125,11 @@ class Epoch(Schema):
     first_round: int
     block: int
     config_hash: Hash
-    committee: list[int] = Field(description="Registry indices of the validators, by seat")
+    committee: list[int] = Field(description="Registry indices of the committee members, by seat")
     committee_members: Names = []
-    quorum: int = Field(description="How many validators must sign an outcome")
+    quorum: int = Field(description="How many committee members must sign an outcome")
     min_updates: int = Field(description="Fewest leaves that a round may be sealed with")
-    removed: list[int] = Field(description="Validators that a challenge removed until the next epoch")
+    removed: list[int] = Field(description="Committee members that a challenge removed until the next epoch")
     removed_members: Names = []
     transcript: Hash = Field(description="The transcript after the epoch was opened")
     change: Change | None = Field(description="Null for epoch 0")
@@ -504,7 +504,7 @@ class Update(Schema):
     score: Q16 | None = Field(
         description="Lower median of the scores heard, Q16; null if hidden or not scored"
     )
-    heard: list[int] = Field(description="The validators' scores that counted, Q16", examples=[[998, 1042]])
+    heard: list[int] = Field(description="The committee's scores that counted, Q16", examples=[[998, 1042]])
     weight: Q16 = Field(description="Factor on the node's information, Q16")
     score_value: Score | None = Field(
         description="`score` as a number up to 1; below 0, the update does harm"
@@ -577,7 +577,7 @@ class UpdateAnswer(Schema):
 
 
 class ScoreVector(Schema):
-    """A validator's commitment and, when it was revealed, its scores by registry position."""
+    """A committee member's commitment and, when it was revealed, its scores by registry position."""
 
     validator: int
     member: Name
@@ -597,7 +597,7 @@ class ScoreList(Page):
     round: int
     score_root: Hash | None
     receipts: bool = Field(
-        description="Updates are summed, not scored: 65536 says that the validator holds it, or its share"
+        description="Updates are summed, not scored: 65536 says that this member holds it, or its share"
     )
     items: list[ScoreVector]
 
@@ -697,7 +697,9 @@ class Network(Layout):
     )
     proximal_mu: str = Field(default="0", description="The weight of FedProx's term, as decimal text")
     pinned: Hash | None = Field(default=None, description="The SHA-256 of frozen weights that do not travel")
-    scoring_loss: str = Field(default="plain", description="What validators score by: refitted or plain")
+    scoring_loss: str = Field(
+        default="plain", description="The loss by which the committee scores: refitted or plain"
+    )
     exempt: list[int] = Field(default=[], description="The registry indices of the members exempted by name")
     classes: list[str] | None = Field(
         default=None, description="The classes' names in their order, if stated"
@@ -797,7 +799,7 @@ class Reputation(Schema):
     vb: int
     quarantined_until: int
     trainer: Q16 = Field(description="Reputation as a trainer, Q16")
-    validator: Q16 = Field(description="Reputation as a validator, Q16")
+    validator: Q16 = Field(description="Reputation as a committee member, Q16")
     trainer_value: Share = Field(description="`trainer` as a number from 0 to 1")
     validator_value: Share = Field(description="`validator` as a number from 0 to 1")
 

@@ -215,17 +215,17 @@ def _claims_on_decisions(config: FederationConfig, checked: Checked) -> Iterator
         yield from _claims_on_risk_scores(checked.scores)
     else:
         what = (
-            "the validators' scores, which come from their private data. They decide which updates count: a "
-            "committee that lies in them steers the model unnoticed"
+            "the committee members' scores, which come from their private data. They decide which updates "
+            "count: a committee that lies in them steers the model unnoticed"
         )
         yield Claim(Standing.SIGNED, "scores", what)
-    yield Claim(Standing.SIGNED, "arrival", "which updates reached the validators in time")
+    yield Claim(Standing.SIGNED, "arrival", "which updates reached the committee in time")
 
 
 def _claims_on_risk_scores(scores: Sequence[RoundScores]) -> Iterator[Claim]:
     """Yield the claims on a risk model's scores, which the audit computes again from the public updates."""
     doubted = [result.round for result in scores if result.false or result.only_signed]
-    what = f"that the validators' scores follow from the public updates, to within {TOLERANCE / ONE:.5f}"
+    what = f"that the committee's scores follow from the public updates, to within {TOLERANCE / ONE:.5f}"
     if not doubted or any(result.confirmed for result in scores):
         if doubted:
             what += f", but for the false or only signed ones in {in_rounds(doubted)}"

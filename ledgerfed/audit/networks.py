@@ -38,8 +38,8 @@ NO_TRAINING: Final = (
     "member made its update, or on how many examples"
 )
 NO_EVALUATION: Final = (
-    "validators' evaluations are not checked: they are made on private data, so the audit proves only who "
-    "signed which score, and what followed from the scores"
+    "the committee's evaluations are not checked: they are made on private data, so the audit proves only "
+    "who signed which score, and what followed from the scores"
 )
 NO_GOSSIP: Final = (
     "gossip is not audited: between certified rounds, neighbours exchanged and averaged vectors that are in "
@@ -319,7 +319,7 @@ def _pluralize(number: int, thing: str) -> str:
 
 _SETTINGS: Final[Mapping[str, Callable[[FederationConfig], str]]] = {
     "aggregation rule": lambda config: str(config.aggregation.rule),
-    "validators score by": scoring_loss_in_words,
+    "the committee scores by": scoring_loss_in_words,
     "server optimiser": _describe_optimizer,
     "FedProx": _describe_proximal_term,
     "agreed compression": _describe_compression,

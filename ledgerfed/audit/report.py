@@ -439,7 +439,7 @@ class AuditReport:
 
     @property
     def false_scorers(self) -> dict[int, list[int]]:
-        """The rounds in which a validator signed false scores, by its index."""
+        """The rounds in which a committee member signed false scores, by its index."""
         rounds_of: dict[int, list[int]] = {}
         for round_scores in self.scores:
             for validator in set(round_scores.false):

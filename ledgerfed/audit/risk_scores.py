@@ -105,8 +105,8 @@ def check_scores(round_input: RoundInput, verdicts: Sequence[Verdict]) -> RoundS
     if moved and more_than_f.is_met(corrections):
         member = min(moved)
         raise VerificationError(
-            f"validators {', '.join(map(str, corrections))} signed false scores: the update of node {member} "
-            f"got {_format_score(verdicts[member].score)}, and the public updates give it "
+            f"committee members {', '.join(map(str, corrections))} signed false scores: the update of node "
+            f"{member} got {_format_score(verdicts[member].score)}, and the public updates give it "
             f"{_format_score(moved[member])}; do not use the models from this round on"
         )
     return RoundScores(

@@ -501,7 +501,7 @@ def _check_shards(case: Case) -> int:
         if own_shards.size(digest) > limit:
             raise VerificationError(
                 f"the shard {to_hex(digest)} of {whose} has {own_shards.size(digest)} bytes, and no "
-                f"validator holds one of more than {limit}"
+                f"committee member holds one of more than {limit}"
             )
         if holder is not own_shards:
             holder.read(digest)  # checks its hash, which step 1 has done only for this bundle's

@@ -116,9 +116,9 @@ def authenticate(
     sealed_in : int
         The number of the block that holds the seal, which fixed the round's updates on the chain.
     convicted : frozenset of int, optional
-        The validators with a fault proven before the seal: removed from the committee in this epoch (a run
-        of rounds with the same members), or convicted since the last outcome that stands. The first version
-        of the rules counts only the former.
+        The committee members with a fault proven before the seal: removed from the committee in this epoch
+        (a run of rounds with the same members), or convicted since the last outcome that stands. The first
+        version of the rules counts only the former.
 
     Returns
     -------
@@ -179,7 +179,8 @@ def _check_none_convicted(evidence: RoundEvidence, convicted: frozenset[int]) ->
     for reveal in evidence.reveals:
         if reveal.index in convicted:
             raise VerificationError(
-                f"round {evidence.round}: validator {reveal.index} has a proven fault, so its scores are void"
+                f"round {evidence.round}: committee member {reveal.index} has a proven fault, so its scores "
+                "are void"
             )
 
 
@@ -238,7 +239,7 @@ def require_reveals(config: FederationConfig, evidence: RoundEvidence) -> None:
     """Check that every score reveal opens its commitment (rule 5)."""
     commitments = {item.index: item.commitment for item in evidence.commitments}
     for reveal in evidence.reveals:
-        subject = f"round {evidence.round}: scores of validator {reveal.index}"
+        subject = f"round {evidence.round}: scores of committee member {reveal.index}"
         if len(reveal.scores) != config.capacity:
             raise VerificationError(f"{subject}: {len(reveal.scores)} scores, the tree has {config.capacity}")
         anchored = commitments.get(reveal.index)
@@ -257,5 +258,5 @@ def require_complete(config: FederationConfig, evidence: RoundEvidence) -> None:
         if one_honest(config.committee).is_met(holders):
             raise VerificationError(
                 f"round {evidence.round}: opening {index} is left out, "
-                f"though {len(holders)} validators hold it"
+                f"though {len(holders)} committee members hold it"
             )

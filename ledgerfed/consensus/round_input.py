@@ -89,7 +89,8 @@ class RoundInput:
     batch : int, default 1
         The number of the sum, in a round that adds updates up.
     holders : tuple of bytes, optional
-        Under secure aggregation, the addresses of the validators that hold shares, in the committee's order.
+        Under secure aggregation, the addresses of the committee members that hold shares, in the
+        committee's order.
     last : Manifest, optional
         The certified outcome of the last round that has one; None before the first.
     shard : callable, optional

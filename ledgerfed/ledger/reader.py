@@ -91,7 +91,7 @@ class LedgerReader:
             return next(filter(None, transcripts), EMPTY)
 
     def relayer(self) -> bytes:
-        """Return the address of the validator whose turn it is to send the round's transactions."""
+        """Return the address of the committee member whose turn it is to send the round's transactions."""
         return bytes(self._view("relayer"))
 
     def members(self) -> tuple[bytes, ...]:

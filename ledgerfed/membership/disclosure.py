@@ -72,7 +72,7 @@ def _about_vectors(config: FederationConfig) -> Iterator[str]:
             "it holds the change of the member's weights and its number of examples. Training examples can "
             "be reconstructed from such changes, above all with few examples and steps; no noise is added"
         )
-    yield "validators publish how some or all updates score on their own data"
+    yield "committee members publish how some or all updates score on their own data"
     if config.training is not None and config.training.gossip_steps:
         yield "neighbours also see the member's model after each gossip step, which no audit covers"
 

@@ -109,7 +109,7 @@ def scoring_changes_in_words(before: FederationFile, after: FederationFile) -> I
     if old is None or new is None:
         return
     if (loss := new.scoring_loss) != old.scoring_loss:
-        yield f"--scoring-loss {loss}: validators score by the {loss} loss, {_LOSSES[loss]}"
+        yield f"--scoring-loss {loss}: the committee scores by the {loss} loss, {_LOSSES[loss]}"
         if loss == PLAIN and after.config.aggregation.rule == Rule.MEAN:
             yield f"the rule is {Rule.MEAN}; with a plain loss the default is --rule {Rule.CENTERED_CLIPPING}"
     for index in changed_exemptions(before, after):

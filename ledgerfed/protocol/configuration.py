@@ -118,7 +118,7 @@ class FederationConfig(Document):
     depth : int
         The depth of the Merkle trees, which have room for 2^depth members.
     committee : tuple of int
-        The indices of the validators, ascending. A *seat* is a position in it.
+        The indices of the committee members, ascending. A *seat* is a position in it.
     min_updates : int
         The fewest updates that a round needs; it must be enough for the `aggregation`.
     windows : Windows
@@ -347,12 +347,12 @@ class FederationConfig(Document):
 
     @property
     def faults(self) -> int:
-        """The number f of validators that may be faulty: floor((C - 1) / 3) of a committee of C."""
+        """The number f of committee members that may be faulty: floor((C - 1) / 3) of a committee of C."""
         return faults_among(len(self.committee))
 
     @property
     def quorum(self) -> int:
-        """The number of validators that must sign: floor(2C / 3) + 1 of a committee of C."""
+        """The number of committee members that must sign: floor(2C / 3) + 1 of a committee of C."""
         return quorum_among(len(self.committee))
 
     @property
@@ -365,7 +365,7 @@ class FederationConfig(Document):
 
     @property
     def enough_reveals(self) -> Threshold[int]:
-        """The threshold of validators whose scores a decision needs: 2f + 1, but all of two or three."""
+        """The threshold of committee members whose scores a decision needs: 2f + 1, but all of 2 or 3."""
         return quorum(self.committee) if self.is_unanimous else honest_majority(self.committee)
 
     @property

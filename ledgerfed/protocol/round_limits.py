@@ -37,9 +37,9 @@ class Windows(Record):
         After the seal, for a member that was left out to put its commitment on the chain itself. At most 256,
         except on the first version of the contract.
     score : int
-        After that, for members to reveal their updates, and for validators to commit to their scores.
+        After that, for members to reveal their updates, and for the committee to commit to its scores.
     certify : int
-        After that, for validators to reveal their scores, decide the round, and have a quorum sign its
+        After that, for the committee to reveal its scores, decide the round, and have a quorum sign its
         outcome.
     challenge : int
         After the certificate, for anybody to overturn it by proving a fault.
@@ -57,7 +57,7 @@ class Gates(Record):
     """The limits of the *gates*, the checks that an update must pass, and of the aggregation.
 
     Gate V4 checks the format, V5 plausibility, V6 copies, V7 the distance from the other updates, and V8 the
-    validators' scores. Numbers that are no counts are fixed-point integers in which 65536 stands for 1. A
+    committee's scores. Numbers that are no counts are fixed-point integers in which 65536 stands for 1. A
     forecast's update is a regression in square-root form: R'R is its precision, and its coefficients solve
     R theta = z. A *whitened* distance is a mean square per coefficient, in the update's own standard errors.
     A federation that trains a neural network reads only some of these limits.

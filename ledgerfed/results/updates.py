@@ -274,7 +274,7 @@ def _explain_low_weight(config: FederationConfig, verdict: Verdict) -> str | Non
     regret = dict(verdict.measures).get("regret", 0)
     if regret and share(regret, config.gates.regret_scale) < _NEARLY_FULL:
         return (
-            f"its squared error on the validators' held-out rows is {100 * regret / ONE:.0f} % above the "
+            f"its squared error on the committee's held-out rows is {100 * regret / ONE:.0f} % above the "
             "median update's"
         )
 

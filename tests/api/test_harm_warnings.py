@@ -73,7 +73,7 @@ def before_code(text):
 def test_status_begins_with_the_warning_and_names_the_loss_and_the_classes(lab, warning):
     text, document = status(lab), json.loads(status(lab, "--json"))
     assert text.splitlines()[1] == f"Warning: {warning['text']}."
-    assert "score by the refitted loss" in text
+    assert "committee scores by the refitted loss" in text
     assert CLASSES[1] in text
     assert document["warnings"] == [{"study": "five labs", **warning}]
     assert [document[key] for key in ("scoring_loss", "exempt", "classes")] == ["refitted", [], [*CLASSES]]

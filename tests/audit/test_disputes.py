@@ -375,7 +375,7 @@ def test_the_reveal_of_a_removed_member_is_not_heard(begun, verify, moment):
     walk.certify(evidence_lie=lambda e: replace(e, reveals=walk.standing.vectors))
     failure = verify(walk.history()).failure
     assert failure.number == 9
-    assert failure.found == "round 1: validator 3 has a proven fault, so its scores are void"
+    assert failure.found == "round 1: committee member 3 has a proven fault, so its scores are void"
 
 
 @pytest.mark.parametrize(

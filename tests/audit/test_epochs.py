@@ -278,7 +278,7 @@ def test_v7_a_culprit_that_the_epoch_seats_again_is_not_heard_before_it_was_char
     walk.run_round(evidence_lie=lambda evidence: replace(evidence, reveals=walk.standing.vectors))
     failure = verify(walk.history()).failure
     assert failure.number == 9
-    assert failure.found == "round 4: validator 2 has a proven fault, so its scores are void"
+    assert failure.found == "round 4: committee member 2 has a proven fault, so its scores are void"
 
 
 # --- the configuration of the next epoch ------------------------------------------------------------------

@@ -92,7 +92,9 @@ def test_both_confirm_the_scores_of_a_member_that_claims_many_cases(verify, tmp_
 def test_a_committee_that_gives_all_weight_to_flipped_outcomes_is_refused_by_both(liars, tmp_path):
     write_bundle(played(liars=liars, lie=only_the_flipper), path := tmp_path / "bundle.zip")
     report = first.verify_bundle(path)
-    assert report.verdict.startswith("REJECTED at step 17 (scores of Newton steps): round 1: validators 0, 1")
+    assert report.verdict.startswith(
+        "REJECTED at step 17 (scores of Newton steps): round 1: committee members 0, 1"
+    )
     assert (report.risk, report.claims) == (None, ())
     assert "signed false scores in round 1" in str(refusal(path))
 

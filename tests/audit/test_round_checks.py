@@ -115,7 +115,7 @@ def test_a_score_vector_of_another_length_is_refused_though_its_commitment_opens
         reveals=(reveal, *evidence.reveals[1:]),
         commitments=(commitment, *evidence.commitments[1:]),
     )
-    with pytest.raises(VerificationError, match="scores of validator 0: 4 scores, the tree has 8"):
+    with pytest.raises(VerificationError, match="scores of committee member 0: 4 scores, the tree has 8"):
         check_reveals(config, replace(documents, evidence=short))
 
 

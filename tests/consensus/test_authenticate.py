@@ -209,7 +209,7 @@ def test_an_opening_of_another_round_or_of_no_leaf_is_refused(scene):
 def test_an_opening_that_is_left_out_though_validators_hold_it_is_refused(scene):
     """Whoever proposes the evidence could otherwise have an honest node punished as withholding."""
     for position in range(8):
-        message = f"round 5: opening {position} is left out, though 8 validators hold it"
+        message = f"round 5: opening {position} is left out, though 8 committee members hold it"
         refused(scene, without(scene.evidence(), "openings", position), message)
 
 
@@ -218,7 +218,7 @@ def test_f_liars_cannot_demand_an_opening_that_nobody_has(scene):
     shut = replace(scene, shut=frozenset({3}), scores={(0, 3): ONE, (1, 3): GATED})
     assert shut.authenticate()
     three = replace(shut, scores={(0, 3): ONE, (1, 3): GATED, (2, 3): 0})
-    refused(three, three.evidence(), "opening 3 is left out, though 3 validators hold it")
+    refused(three, three.evidence(), "opening 3 is left out, though 3 committee members hold it")
 
 
 @pytest.mark.threat("V1")
@@ -228,14 +228,14 @@ def test_v1_scores_changed_after_the_commitment_are_refused(scene, score):
     scores = list(evidence.reveals[6].scores)
     scores[3] = score
     lie = changed(evidence, "reveals", 6, scores=tuple(scores))
-    refused(scene, lie, "round 5: scores of validator 6 do not open the commitment")
+    refused(scene, lie, "round 5: scores of committee member 6 do not open the commitment")
 
 
 @pytest.mark.threat("V1")
 def test_v1_scores_copied_from_another_validator_are_refused(scene):
     evidence = scene.evidence()
     copied = changed(evidence, "reveals", 6, scores=evidence.reveals[5].scores, salt=evidence.reveals[5].salt)
-    refused(scene, copied, "round 5: scores of validator 6 do not open")
+    refused(scene, copied, "round 5: scores of committee member 6 do not open")
 
 
 @pytest.mark.parametrize("length", [0, 7, 9])
@@ -245,7 +245,7 @@ def test_a_score_vector_of_another_length_is_refused(scene, length):
     refused(
         scene,
         changed(evidence, "reveals", 6, scores=scores),
-        f"round 5: scores of validator 6: {length} scores, the tree has 8",
+        f"round 5: scores of committee member 6: {length} scores, the tree has 8",
     )
 
 
@@ -253,15 +253,17 @@ def test_a_score_vector_of_another_length_is_refused(scene, length):
 def test_scores_without_a_commitment_are_refused(scene):
     evidence = scene.evidence()
     away = replace(scene, absent=frozenset({7})).evidence()
-    refused(scene, replace(away, reveals=evidence.reveals), "round 5: scores of validator 7 do not open")
+    refused(
+        scene, replace(away, reveals=evidence.reveals), "round 5: scores of committee member 7 do not open"
+    )
     stranger = replace(evidence.reveals[7], index=1000)
     refused(
         scene,
         replace(evidence, reveals=(*evidence.reveals[:7], stranger)),
-        "round 5: scores of validator 1000 do not open",
+        "round 5: scores of committee member 1000 do not open",
     )
     other_round = changed(evidence, "reveals", 2, round=4)
-    refused(scene, other_round, "round 5: scores of validator 2 do not open")
+    refused(scene, other_round, "round 5: scores of committee member 2 do not open")
 
 
 @pytest.mark.threat("V1", "N9")
@@ -278,7 +280,7 @@ def test_scores_that_were_committed_for_another_round_are_refused(scene):
         commitments=(*evidence.commitments[:7], signed),
         reveals=(*evidence.reveals[:7], old),
     )
-    refused(scene, lie, "round 5: scores of validator 7 do not open")
+    refused(scene, lie, "round 5: scores of committee member 7 do not open")
 
 
 def test_an_empty_statement_is_no_statement(scene):

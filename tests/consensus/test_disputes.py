@@ -160,12 +160,12 @@ def test_a_validator_that_a_dispute_convicts_is_not_heard(scene, place):
     assert [reveal.index for reveal in evidence.reveals] == [0, 1, 2, 4, 5, 6, 7]
     assert told.authenticate()
     lie = replace(evidence, reveals=scene.evidence().reveals)
-    refused(told, lie, "round 5: validator 3 has a proven fault, so its scores are void")
+    refused(told, lie, "round 5: committee member 3 has a proven fault, so its scores are void")
 
 
 def test_a_validator_that_was_removed_before_the_seal_is_not_heard(scene):
     removed = frozenset({3})
-    refused(scene, scene.evidence(), "round 5: validator 3 has a proven fault", removed)
+    refused(scene, scene.evidence(), "round 5: committee member 3 has a proven fault", removed)
     without = replace(scene, removed=removed)
     assert [reveal.index for reveal in without.evidence().reveals] == [0, 1, 2, 4, 5, 6, 7]
     assert without.authenticate()
@@ -179,7 +179,7 @@ def test_a_wrong_median_silences_every_seat_that_signed_it(scene_of):
     told = replace(scene, late=(FELL, signed))
     assert told.convicted == {4}
     lie = replace(told.evidence(), reveals=scene.evidence().reveals)
-    refused(told, lie, "round 5: validator 4 has a proven fault")
+    refused(told, lie, "round 5: committee member 4 has a proven fault")
 
 
 def test_what_a_removed_validator_held_does_not_demand_an_opening(scene):
@@ -194,7 +194,7 @@ def test_v7_a_culprit_that_a_new_epoch_seats_again_is_heard_nowhere_until_it_was
     """Its scores judge nobody, and do not count towards the quorum of reveals."""
     again = replace(small, faulted=frozenset({3}))
     heard = replace(again.evidence(), reveals=small.evidence().reveals)
-    refused(again, heard, "round 5: validator 3 has a proven fault", frozenset({3}))
+    refused(again, heard, "round 5: committee member 3 has a proven fault", frozenset({3}))
     with pytest.raises(InvalidValueError, match=r"holds scores of \[3\], who have a proven fault"):
         replace(again.given(), evidence=heard)
     outcome = again.outcome()

@@ -202,5 +202,5 @@ def test_v1_a_reveal_that_is_not_what_was_committed_before_anybody_revealed_is_r
     evidence = scene.evidence()
     copied = replace(evidence.reveals[1], index=0)
     lazy = replace(evidence, reveals=(copied, *evidence.reveals[1:]))
-    with pytest.raises(VerificationError, match="validator 0"):
+    with pytest.raises(VerificationError, match="committee member 0"):
         authenticate(scene.config, scene.members, lazy, 100)

@@ -9,7 +9,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.results.updates import _explain_verdict
 
 LIGHTER = "passed the checks, but has a reduced weight: "
-ERROR = "its squared error on the validators' held-out rows is 75 % above the median update's"
+ERROR = "its squared error on the committee's held-out rows is 75 % above the median update's"
 
 
 def words(verdict: Verdict, **task: object) -> str:

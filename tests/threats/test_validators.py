@@ -68,14 +68,16 @@ def test_v1_scores_that_are_shown_before_the_root_is_anchored_decide_nothing(sce
 @pytest.mark.threat("V1")
 @pytest.mark.parametrize("salted", [False, True])
 def test_v1_the_scores_of_another_do_not_open_a_commitment_of_ones_own(scene, salted):
-    """Validator 6 committed before it saw the scores of validator 5, with their salt or without."""
+    """Validator 6 committed before it saw the scores of committee member 5, with their salt or without."""
     evidence = scene.evidence()
     seen, own = evidence.reveals[5], evidence.reveals[6]
     copied = replace(seen, index=6, salt=seen.salt if salted else own.salt)
     bent = replace(copied, scores=exchanged(copied.scores, 0, copied.scores[0] + 1))
     for claim in (bent, replace(bent, salt=keccak(b"a salt that would fit"))):
         lie = replace(evidence, reveals=exchanged(evidence.reveals, 6, claim))
-        with pytest.raises(VerificationError, match="scores of validator 6 do not open the commitment"):
+        with pytest.raises(
+            VerificationError, match="scores of committee member 6 do not open the commitment"
+        ):
             authenticate(scene.config, scene.members, lie, SEALED_IN)
 
 

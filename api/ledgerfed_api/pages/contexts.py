@@ -415,7 +415,7 @@ class Page:
         if admitted:
             result += f" from {pluralize(admitted, part)}"
         if (certificate := view.state.certificate(last["number"])) is not None:
-            result += f", signed by {pluralize(len(certificate.signers), 'validator')}"
+            result += f", signed by {pluralize(len(certificate.signers), 'committee member')}"
         return result
 
     def _steps(self, head: RoundRecord) -> list[tuple[str, str, str]]:

@@ -191,7 +191,7 @@ def _find_update(view: View, record: RoundRecord, update_id: str) -> Update:
     raise NotFoundError(f"round {record.number} has no update {update_id}, or its documents are not here yet")
 
 
-@router.get("/{round_id}/scores", response_model=ScoreList, summary="The validators' scores")
+@router.get("/{round_id}/scores", response_model=ScoreList, summary="The committee's scores")
 def list_scores(desk: DeskOf, federation: FederationId, round_id: RoundId, asked: WholeAsked) -> Response:
     """Commitments in committee order, with what was revealed."""
     with desk.look(federation) as view:

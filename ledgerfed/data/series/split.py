@@ -52,7 +52,7 @@ def split(panel: Panel, holdout: int = 60, train: int = 60, test: int = 365) -> 
     panel : Panel
         One series with its modalities, such as a station of `load_transit`.
     holdout : int, default 60
-        The number of rows before training, on which a validator scores others' updates.
+        The number of rows before training, on which a committee member scores others' updates.
     train : int, default 60
         The number of rows to train on.
     test : int, default 365

@@ -95,6 +95,6 @@ class Lateness:
                 how_late = f"had not arrived here after {now - arrivals.wait_began:.0f} s"
             else:
                 how_late = f"arrived here {arrived_at - wait_ended:.0f} s too late"
-            waited = f"the validators waited for {wait_ended - arrivals.wait_began:.0f} s"
+            waited = f"the committee waited for {wait_ended - arrivals.wait_began:.0f} s"
             detail = f"aborted: the update of {self._chain.name(member)} {how_late}; {waited}"
             self._reporter.report("late", detail, round_number=round_number)

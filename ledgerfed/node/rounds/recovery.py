@@ -242,8 +242,8 @@ class Recovery:
         if self._chain.head > self._first_asked_in:
             self._reporter.note(
                 "wait",
-                f"{missing} more validators must tell this node what it has signed in this round, before it "
-                "signs anything new",
+                f"{missing} more committee members must tell this node what it has signed in this round, "
+                "before it signs anything new",
             )
         if self._chain.head > self._first_asked_in + self._chain.config.windows.commit // 4:
             self._witnesses.warn("this node signs nothing")

@@ -193,7 +193,7 @@ class Validator:
         if self._timing.should_wait(ahead=1):  # proposers still wait in the next block
             self._heard_in_time = frozenset(self._inbox.pool.reveals)
         if self._branch.is_another():
-            reason = "this validator has signed an outcome of this round on a branch that the chain has left"
+            reason = "this node has signed an outcome of this round on a branch that the chain has left"
             self._reporter.note("wait", f"{reason}, and signs no other", self._scored_at)
             return
         if self._certified is None:

@@ -58,7 +58,7 @@ def told(
         case "EpochProposed":
             return "Other members or rules were announced."
         case "QuorumSigned":
-            return f"{len(values['signatures'])} validators, not the owner, decided the next event."
+            return f"{len(values['signatures'])} committee members, not the owner, decided the next event."
         case "EpochOpened":
             return "What had been announced came into force."
         case "OwnershipProposed":

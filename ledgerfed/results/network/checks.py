@@ -148,7 +148,7 @@ def setting_lines(config: FederationConfig) -> tuple[str, ...]:
     """Return sentences on the validators' loss and on the names of the classes, as far as they are set."""
     lines = []
     if loss := scoring_loss_in_words(config):
-        lines.append(f"Validators score by {loss}.")
+        lines.append(f"The committee scores by {loss}.")
     if config.network is not None and config.network.classes is not None:
         lines.append(f"The classes, in their order: {some_of(config.network.classes)}.")
     return tuple(lines)

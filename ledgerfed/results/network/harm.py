@@ -54,7 +54,7 @@ _REPORT_REFITTED: Final = Wording(
     "let each site's program report the refitted loss",
 )
 PLAIN_LOSS: Final = compose(
-    "validators score by the plain loss, which cannot tell another event rate from wrong labels; for a "
+    "the committee scores by the plain loss, which cannot tell another event rate from wrong labels; for a "
     "better check, {} among its metrics",
     _REPORT_REFITTED,
 )

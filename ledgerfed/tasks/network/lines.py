@@ -20,8 +20,8 @@ from ledgerfed.tasks.network.settings import NO_SECURE_SUMS, WINDOW_SECONDS, Net
 _OF_ROUNDS: Final = comments_of(Rounds)
 _OF_WINDOWS: Final = {
     "commit_seconds": "the longest wait for updates; nobody can change these three later",
-    "score_seconds": "for scores: each validator pulls all updates and evaluates them",
-    "certify_seconds": "for signatures: each validator combines the updates",
+    "score_seconds": "for scores: each committee member pulls all updates and evaluates them",
+    "certify_seconds": "for signatures: each committee member combines the updates",
 }
 _OF_CLIENT: Final = {
     "client": "your own code; it stays on this machine, and each partner names its own",

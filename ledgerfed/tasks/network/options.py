@@ -57,7 +57,7 @@ class Rounds:
     )
     scoring_loss: str | None = setting(
         None,
-        'Validators score by the "refitted" loss if clients return it, else by the "plain".',
+        'The committee scores by the "refitted" loss if clients return it, else by the "plain".',
         scope=_ALWAYS,
     )
 

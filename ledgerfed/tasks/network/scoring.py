@@ -62,7 +62,7 @@ class Scoring:
         self._watch.begin_round()
         if job is not None and not job.result.done():
             said = (
-                "the last round ended before this validator had scored it; evaluate on fewer examples, or "
+                "the last round ended before this node had scored it; evaluate on fewer examples, or "
                 "ask for more `score_seconds` if the round was aborted"
             )
             self._node.reporter.report("late", said)

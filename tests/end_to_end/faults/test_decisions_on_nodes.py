@@ -116,7 +116,7 @@ def test_a_study_whose_change_gets_no_handovers_goes_on_by_the_command_of_status
         return re.search("`ledgerfed (up [^`]*--next [^`]*)`", remedies)
 
     commands = {site: until(lambda site=site: printed(site), pause=2)[1] for site in sites}
-    assert "3 more validators hand over to epoch 1" in sites[1].run("status", check=False).out
+    assert "3 more committee members hand over to epoch 1" in sites[1].run("status", check=False).out
     for site, command in commands.items():
         restart(site, *shlex.split(command))
     for site in sites:

@@ -515,9 +515,9 @@ def _of_stall(home: Path, stall: Mapping[str, Any]) -> Concern:
     announced = home.absolute() / ANNOUNCED
     command = shell_words("ledgerfed", "up", "--dir", consortium_home(home).absolute(), "--next", announced)
     remedy = (
-        "Start the nodes of the validators that are away. If the handovers can never come, compare the "
-        f"members and rules in {announced} with the other members' files. If all agree, each member stops "
-        f"its node, and starts it once with `{command}`."
+        "Start the nodes of the committee members that are away. If the handovers can never come, compare "
+        f"the members and rules in {announced} with the other members' files. If all agree, each member "
+        f"stops its node, and starts it once with `{command}`."
     )
     plain = "Tell your IT. If the handovers can never come, all sites' IT confirm the change together."
     return Concern(RULES_MISSING, what, Wording(remedy, plain, is_for_it=True), stops=True)

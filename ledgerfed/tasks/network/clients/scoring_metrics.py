@@ -33,7 +33,7 @@ _LARGEST_OUTPUT: Final = 1e100
 def scoring_metrics(
     outputs: Any, targets: Any, *, kind: OutputKind | None = None, loss: float | None = None
 ) -> Metrics:
-    """Return the metrics that a client's `evaluate` adds, so that validators can measure an update's harm.
+    """Return the metrics that a client's `evaluate` adds, so that the committee can measure an update's harm.
 
     A client's `evaluate` ends with `return loss, len(y), lf.scoring_metrics(logits, y, kind="logits",
     loss=loss)`.

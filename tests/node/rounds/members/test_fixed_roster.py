@@ -326,5 +326,5 @@ def test_an_abort_names_the_member_that_was_late(study):
     said = [one.detail for one in found.world.seen if one.step == "late" and one.index == 0]
     assert len(said) == 1
     assert re.fullmatch(
-        r"aborted: the update of member 3 had not arrived here after \d+ s; the validators .*", said[0]
+        r"aborted: the update of member 3 had not arrived here after \d+ s; the committee .*", said[0]
     )

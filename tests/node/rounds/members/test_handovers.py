@@ -155,7 +155,7 @@ def test_a_round_is_neither_seen_nor_final_before_its_epoch_has_a_quorums_handov
     stage.start(4)
     stage.play(5)
     assert (signers(stage, 4), world.agents[4].view.certified, stage.results(1)) == ({1, 2}, (), set())
-    assert said(stage, 4, "until 1 more validators hand over to epoch 1")
+    assert said(stage, 4, "until 1 more committee members hand over to epoch 1")
 
     stage.start(3)
     stage.until(lambda: stage.believes(4, 1))

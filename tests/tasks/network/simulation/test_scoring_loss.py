@@ -31,4 +31,4 @@ def test_a_failure_on_the_first_model_is_noted(failing, asked, is_plain):
     notes = lf.simulate_network(clients, 1, scoring_loss=asked).notes
     failures = [note.split(":")[0] for note in notes if "RuntimeError: not ready" in note]
     assert failures == [f"'{index}' could not score the first model" for index in range(failing)]
-    assert any("validators score by the plain loss" in note for note in notes) == is_plain
+    assert any("the committee scores by the plain loss" in note for note in notes) == is_plain

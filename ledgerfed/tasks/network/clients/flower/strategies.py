@@ -39,8 +39,8 @@ _REFUSED: Final = {
 }
 """Why, by the beginning of a class's name."""
 SECURE_AGGREGATION: Final = (
-    "hides the updates, and validators must read each to score it; remove it from the app, or use a linear "
-    "task with --privacy secure-sum"
+    "hides the updates, and the committee must read each to score it; remove it from the app, or use a "
+    "linear task with --privacy secure-sum"
 )
 SUPPORTED: Final = (
     "FedAvg, FedProx, FedAvgM, FedAdam, FedYogi, FedAdagrad, FedMedian, FedTrimmedAvg, Krum or MultiKrum"
