@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from ledgerfed.data.regression import Basis, Design, design
 from ledgerfed.data.regression.basis import ANY, HELD, MICRO, ChannelTerm
-from ledgerfed.data.regression.design import target_in_unit
+from ledgerfed.data.regression.design import forecast_in_unit, target_in_unit
 from ledgerfed.data.series import Panel, Window, align, split, standardisation
 from ledgerfed.data.series.panel import Modality
 from ledgerfed.errors import InvalidValueError, NotFoundError
@@ -135,3 +135,10 @@ def test_a_target_comes_back_in_the_unit_that_the_panel_measures(pins: dict[str,
     scale, basis = standardisation(aligned, TRAIN), replace(BASIS, **pins)
     y = design(aligned, basis, scale).y
     np.testing.assert_allclose(target_in_unit(y, basis, scale), aligned.target, rtol=1e-12)
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_forecast_of_logarithms_that_overflows_ends_at_the_limits_without_a_warning() -> None:
+    scale = standardisation(align(panel(*random_panel(3))), TRAIN, logarithm=True)
+    assert np.isfinite(scale.limits).all()
+    assert tuple(forecast_in_unit(np.array([-1e9, 1e9]), BASIS, scale)) == scale.limits
