@@ -67,7 +67,8 @@ class Windows:
             "WINEDEBUG": "-all",
             "WINEPATH": f"Z:{HOME};Z:{HOME}/Library/bin;Z:{HOME}/Scripts",
             # No .NET, browser, debugger or menus. Microsoft's C runtime, since Wine's lacks `crealf`.
-            "WINEDLLOVERRIDES": "mscoree,mshtml,winedbg.exe,winemenubuilder.exe=;ucrtbase=n,b",
+            # No WMI: `platform` reads its answers with `VariantToString`, at which Wine 8 ends the program.
+            "WINEDLLOVERRIDES": "mscoree,mshtml,wbemprox,winedbg.exe,winemenubuilder.exe=;ucrtbase=n,b",
         }
 
     @contextmanager
