@@ -27,7 +27,6 @@ KNOWN_MISSES = {
     "ICU: AUROC at epsilon 1, 300: loss": 0.248,
     "ICU: calibration slope, 300: distance from 1": 0.171,
     "ICU: AUROC at epsilon 1, 1,000: loss": 0.037,
-    "ICU: a hospital with scores, 300: added optimism": 0.011,
     "ICU: 10 of 300, all outcomes shuffled: false alarms": 0.02,
     "ICU: 3 of 300, one reversed: loss": 0.118,
     "ICU: 3 of 300, one reversed: found": 0.515,
