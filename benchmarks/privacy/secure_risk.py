@@ -69,6 +69,8 @@ class Trial:
     ) -> RiskFederation:
         """Return the federation of the same cases under these attacks, with any falsely `stated` sizes."""
         basis, cohorts = self.fed.trained.secure.risk, self.fed.trained.cohorts
+        if one_pass:  # as its founder gets it
+            basis = replace(basis, site_intercepts=False)
         config = Hidden(one_pass=one_pass).configuration(basis, cohorts)
         if stated:
             config = replace(config, sizes=tuple(map(stated.get, cohorts, config.sizes)))
