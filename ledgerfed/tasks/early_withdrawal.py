@@ -1,4 +1,4 @@
-"""Withdraws patients at a member whose federation is not founded yet, so that no task can answer."""
+"""Withdraws patients at a member whose federation is not founded yet and has no rounds."""
 
 from __future__ import annotations
 
@@ -7,17 +7,19 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.data.modalities.patients.same_ids import plain
-from ledgerfed.data.tables.source import Source
-from ledgerfed.errors import NotFoundError
-from ledgerfed.membership.data_use import KnownBy
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.membership.data_use import KnownBy, Patients
 from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.site import founders_site
 from ledgerfed.node.runtime.storage.default_paths import DEFAULT_FILE
-from ledgerfed.node.runtime.storage.directory import ASKED, asked_with, require_home
+from ledgerfed.node.runtime.storage.directory import ASKED, BLOCK_SECONDS, asked_with, require_home
 from ledgerfed.node.runtime.storage.withdrawal_record import add_to_record, read_record
+from ledgerfed.node.runtime.task import task_for
 from ledgerfed.tasks.site_withdrawal import Reach, SiteWithdrawal, StudyReach
-from ledgerfed.tasks.table_patients import table_patients
 from ledgerfed.tasks.withdrawal import units_of
 
+_QUIET: Final = CallbackReporter(lambda _: None)
 _REMEDY: Final = "The federation is not founded yet, so it is enough to delete the patient's rows"
 
 
@@ -28,10 +30,11 @@ def withdraw_before_founding(home: Path, ids: Sequence[str | int]) -> SiteWithdr
         NotFoundError: the directory is no node's, or its table is not known to have an id.
     """
     require_home(home)
-    units, source, before = units_of(ids), _own_table(home), read_record(home)
-    patients = table_patients(source, [source.series] if source.series else [], by_heading=True)
-    if patients.known_by is not KnownBy.IDS:
-        raise NotFoundError(f"your table has no column of ids, so nobody was withdrawn. {_REMEDY}")
+    units, before = units_of(ids), read_record(home)
+    try:
+        patients = _own_patients(home)
+    except LedgerFedError as error:
+        raise NotFoundError(f"nobody was withdrawn: {error}. {_REMEDY}") from error
     present = {*map(plain, patients.names)}
     for unit in units:
         if plain(unit) not in present and not before.has(unit):
@@ -46,18 +49,19 @@ def withdraw_before_founding(home: Path, ids: Sequence[str | int]) -> SiteWithdr
     return SiteWithdrawal(tuple(answers), ids=tuple(units))
 
 
-def _own_table(home: Path) -> Source:
-    """Return the table that a partner has asked to join with, or that of the founder's file here."""
-    source = None
+def _own_patients(home: Path) -> Patients:
+    """Return the patients that the task will find in a waiting partner's files, or in the founder's."""
+    planned = None
     if (home / ASKED).exists():
-        source = asked_with(home)
+        planned = asked_with(home, _QUIET)
     elif DEFAULT_FILE.is_file():
         founder = read_founder(DEFAULT_FILE)
-        if founder.client is None or founder.client.client is None:  # its own code reads its data by itself
-            source = founder.source
-    if source is None or not source.place:
-        raise NotFoundError(
-            f"nobody was withdrawn, since neither {home} nor a {DEFAULT_FILE} in this folder names a table "
-            f"that the node reads. {_REMEDY}"
-        )
-    return source
+        config = founder.decisions.configuration(founder.decisions.members, BLOCK_SECONDS)
+        planned = founders_site(home, founder, _QUIET), config
+    if planned is None:
+        raise NotFoundError(f"neither {home} nor a {DEFAULT_FILE} in this folder names your table")
+    site, config = planned
+    patients = task_for(config).patients(site, config)
+    if patients.known_by not in (KnownBy.IDS, KnownBy.SERIES):
+        raise NotFoundError(f"the task finds no ids in your data ({patients.how})")
+    return patients

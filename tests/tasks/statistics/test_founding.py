@@ -346,6 +346,19 @@ def test_a_patient_who_withdraws_before_the_founding_is_in_no_answer():
     assert len(snapshot_rows(site, read_plan(config.basis))) == 10
 
 
+def test_before_the_founding_a_withdrawal_goes_by_the_column_that_the_plan_names():
+    header, *rows = write_table_with_ids()
+    Path("north.csv").write_text("".join([f"child,{header}", *(f"C{n},{row}" for n, row in enumerate(rows))]))
+    Path("plan.toml").write_text(f'id_col = "child"\n{PLAN}')
+    ok(*INIT, "--option", "plan=plan.toml")
+    own_signer(HOME)
+    assert "no 'P4' among the ids in 'child', so nobody was withdrawn" in called("withdraw", "P4").err
+    ok("withdraw", "C4")
+    FILE.unlink()
+    site = Site(home=HOME, source=Source("north.csv"), tell=CallbackReporter(lambda _: None))
+    assert len(snapshot_rows(site, read_plan(found_by_hand().config.basis))) == 10
+
+
 def test_before_the_first_sum_a_member_sees_the_sizes_and_that_all_analyses_run():
     found_by_hand()
     member = lf.open(HOME)
