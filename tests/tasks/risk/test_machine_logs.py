@@ -1,5 +1,6 @@
 """A machine's log is no table of subjects, and a table of subjects is no log. The tables are generated."""
 
+import re
 import shlex
 
 import numpy as np
@@ -157,7 +158,7 @@ def test_the_printed_command_runs(layout, tmp_path, capsys):
     assert not refusal.out
     assert not run(shlex.split(refusal.err.splitlines()[-1])[1:])
     printed = capsys.readouterr().out
-    assert " periods from 1 modality" in printed
+    assert re.search(r" periods \(\d+ with the event\) from 1 modality", printed)
     assert "Joining pays" not in printed
 
 

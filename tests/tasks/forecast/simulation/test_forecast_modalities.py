@@ -52,6 +52,17 @@ def test_a_forecast_uses_a_modality_up_to_the_end_of_its_cutoffs_day(zone):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("freq", "rows"), [("D", 160), ("h", 400)])
+def test_a_local_model_forecasts_with_a_modality_as_with_a_column_of_its_table(freq, rows):
+    df = sensed(rows, freq=freq)
+    in_table = lf.simulate(df, h=2, privacy="open")
+    apart = lf.simulate(
+        df.drop(columns="sensor"), h=2, modalities={"plant": df.drop(columns="y")}, privacy="open"
+    )
+    assert errors(apart, "alone").to_numpy() == pytest.approx(errors(in_table, "alone").to_numpy())
+
+
+@pytest.mark.slow
 def test_a_weekly_table_without_names_stands_for_all_series_until_its_next_row():
     rng = np.random.default_rng(2)
     weekly = pd.DataFrame({"day": DF["ds"][:160:7], "price": rng.normal(size=23)})
