@@ -17,6 +17,7 @@ from ledgerfed.errors import ConflictError, LedgerFedError, NotFoundError, WaitT
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
+from ledgerfed.node.runtime.storage.backlog import read_backlog
 from ledgerfed.node.runtime.storage.default_paths import DEFAULT_NODE
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.choosing import named_directory
@@ -521,7 +522,7 @@ class ConsortiumStudy:
             return close_study(self._directory, self.name, reason=reason, erase=erase, output=copy, rpc=rpc)
 
     def wait(self, rounds: int | None = None, *, timeout: float | None = None) -> StudySummary:
-        """Wait until the study is finished at this site, or so many `rounds` are certified.
+        """Wait until the study is finished, or so many `rounds` are certified, and this site has the results.
 
         Parameters
         ----------
@@ -545,11 +546,13 @@ class ConsortiumStudy:
         began = time.monotonic()
         while True:
             study = self.status
-            if study.state == StudyState.FINISHED or (
-                rounds is not None and (study.last_round or 0) >= rounds
-            ):
-                return study
             said = f"{self.name!r} is {study.state}: {study.detail}"
+            has_rounds = rounds is not None and (study.last_round or 0) >= rounds
+            if study.state == StudyState.FINISHED or has_rounds:
+                backlog = read_backlog(study.folder)
+                if backlog is None or (rounds is not None and backlog.recorded >= rounds):
+                    return study
+                said += f". {backlog.fact}"
             if study.has_ended or study.part not in (Part.ASKED, Part.APPROVED, Part.MEMBER):
                 raise ConflictError(said)
             if timeout is not None and time.monotonic() - began >= timeout:

@@ -65,7 +65,7 @@ def test_a_consortium_without_tables_runs_a_study_that_its_partner_proposes():
         study = south.propose("visits", TABLES / "south.csv", target="visits", privacy="open", purpose="Plan")
         assert heard_of(north, "visits").approve(TABLES / "north.csv").part == "approved"
         assert study.wait(rounds=1, timeout=SECONDS).members == ("south", north.members[0])
-        until(lambda: called("forecast", "--dir", "south").code == 0, "a forecast", seconds=SECONDS, pause=1)
+        assert called("forecast", "--dir", "south").code == 0
         assert study.forecast(h=3).equals(lf.open("south", study="visits").forecast(h=3))
 
 
@@ -80,6 +80,6 @@ def test_a_federation_keeps_its_commands_beside_the_successor_of_its_root_study(
         assert study.show().differences == ("changes horizon to 2; it was 7",)
         study.approve(TABLES / "north.csv")
         study.wait(rounds=1, timeout=SECONDS)
-        until(lambda: called("forecast", "--study", "next").code == 0, "a forecast", seconds=SECONDS, pause=1)
+        assert called("forecast", "--study", "next").code == 0
         assert (len(lf.open("ledgerfed-node").forecast()), len(study.forecast())) == (7, 2)
         assert [one["name"] for one in called("status", "--json").document["studies"]] == ["visits", "next"]
