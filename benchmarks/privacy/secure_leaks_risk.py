@@ -94,9 +94,9 @@ class Hospitals:
 
     def configuration(self, noise: Noise | None = None, *, one_pass: bool = True) -> FederationConfig:
         """Return what `simulate_risk` would found: with noise, for one pass, or else for descent."""
-        return Hidden(noise, one_pass).configuration(
-            self.basis, {str(k): self.cohort(r) for k, r in enumerate(self.own)}
-        )
+        basis = replace(self.basis, site_intercepts=False) if noise or one_pass else self.basis
+        cohorts = {str(k): self.cohort(rows) for k, rows in enumerate(self.own)}
+        return Hidden(noise, one_pass).configuration(basis, cohorts)
 
     def tasks(self, config: FederationConfig) -> list[SumTask]:
         return [task_of(config, self.cohort(rows), index) for index, rows in enumerate(self.own)]

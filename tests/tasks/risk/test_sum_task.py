@@ -22,7 +22,7 @@ from ledgerfed.tasks.risk.model.cases.units import Design
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.secure.sum_task import RiskSums
 
-BASIS, COHORTS = cohorts(*sites(members=5))
+BASIS, COHORTS = cohorts(*sites(members=5), site_intercepts=False)  # as in every fit in one pass
 
 
 def federation(members, basis=BASIS, cases=120, units=None):
