@@ -105,7 +105,7 @@ def test_each_node_updates_and_forecasts_by_its_family_and_shows_it(start):
     with dashboard("south") as at_home:
         page = until(lambda: (answer := at_home.get("/forecasts")).is_success and answer.text)
         assert "Models: theta is your family" in page
-        assert chosen(at_home.get("/v1/forecasts/models").json()["series"][0]["models"]) == ["theta"]
+        assert chosen(at_home.get("/v1/forecasts/models").json()["items"][0]["models"]) == ["theta"]
         assert (
             at_home.get("/v1/forecasts/models", headers={"x-forwarded-for": "127.0.0.1"}).status_code == 401
         )

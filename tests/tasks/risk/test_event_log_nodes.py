@@ -95,5 +95,5 @@ def test_a_new_patient_states_its_entry_by_command_and_by_rest(top):
         assert [item["since_entry"] for item in items] == [0, 90]
         assert [item["risk"] for item in items] == pytest.approx(printed["risk"], rel=1e-4)
         del sent["cases"][1]["entry"]
-        assert "nothing tells the entry" in " ".join(client.post("/v1/risks", json=sent).json()["notes"])
+        assert "give the column 'entry'" in " ".join(client.post("/v1/risks", json=sent).json()["notes"])
     assert OwnRisks(top / "m0").ranking().risks[0].since_entry == 0

@@ -77,4 +77,4 @@ def test_small_groups_and_levels_end_and_lone_patients_leave(tmp_path):
 
     printed = " ".join(called("results", "--exact", "--study", "usual", "--dir", str(home)).out.split())
     assert printed.count("merge the level with another") == 2
-    assert printed.count("a few patients left the whole study") == 4
+    assert printed.count("2 patients left the whole study") == 4

@@ -54,7 +54,8 @@ def test_an_event_log_without_recordings_trains_a_hazard(monkeypatch):
         wear = np.exp((np.arange(life) - life) / 10) + 0.05 * rng.normal(size=life)
         sensors.append(pd.DataFrame({"unique_id": f"m{number}", "ds": np.arange(life), "wear": wear}))
     outcomes = pd.DataFrame(log, columns=["unique_id", "ds", "y", "member"])
-    fed = lf.simulate_risk_transformer(outcomes, {"sensors": pd.concat(sensors)}, horizon=12, rounds=5)
+    tables, encoders = {"sensors": pd.concat(sensors)}, {"sensors": {"known_before": ["wear"]}}
+    fed = lf.simulate_risk_transformer(outcomes, tables, horizon=12, rounds=5, encoders=encoders)
     assert set(fed.weights().split) == {"unit"}
     assert fed.compare().query("model == 'transformer'").auroc.min() > 0.95
     assert fed.compare().auroc_time_alone.min() > 0.7
