@@ -411,7 +411,7 @@ class Page:
         else:
             model = view.round(str(last["number"])).model
             result = "a global model" if model is None else f"the global model {to_hex(model)[:10]}…"
-            part = "admitted update"
+            part = "update"
         if admitted:
             result += f" from {pluralize(admitted, part)}"
         if (certificate := view.state.certificate(last["number"])) is not None:

@@ -70,7 +70,7 @@ def test_the_first_page_says_how_it_goes_who_was_refused_and_why(served, show):
     text = str(show("/"))
     model = "0x" + served.chain.standing.model.hash().hex()[:8]
     certified = (
-        rf"Certified in round 4, [^:]+: the global model {model}… from \d admitted updates, signed by \d"
+        rf"Certified in round 4, [^:]+: the global model {model}… from \d updates, signed by \d"
     )
     assert re.search(certified, text)
     assert "scores a little below 0 are normal" in text
