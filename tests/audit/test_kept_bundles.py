@@ -51,6 +51,7 @@ def test_a_report_leaves_its_bundle_in_the_node_and_says_how_to_take_that_very_o
     assert shlex.join(export) in said
     (kept,) = (home / "bundles").iterdir()
     Path(f"{kept}.tsr").write_bytes(b"its stamp")
+    assert "never written over" in called("audit", "export", "-o", str(kept), "--dir", str(home)).err
 
     go_on(monkeypatch)
     bundle = Path("report.html.zip")

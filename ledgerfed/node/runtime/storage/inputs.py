@@ -28,6 +28,7 @@ def node_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
     `decided` is where the command looks for the decisions; they are also looked for in and beside the
     directory, where `restore` puts them.
     """
+    from ledgerfed.node.runtime.storage.kept_bundles import kept_files
     from ledgerfed.node.runtime.storage.task_files import tasks_of
     from ledgerfed.store.study_folders import consortium_home, study_folders
 
@@ -37,6 +38,7 @@ def node_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
         *_node_files(directory),
         directory / GITIGNORE,
         *(directory / folder for folder in FOLDERS),
+        *kept_files(directory),
         *(path for one in (directory, *study_folders(directory)) for path in member_inputs(one, decided)),
         *(path for one in (directory, *study_folders(directory)) for path in _moved_bundles(one)),
         *tasks_of(directory, decisions).spared(),
