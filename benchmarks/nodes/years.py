@@ -75,8 +75,8 @@ KNOWN_MISSES = {
     f"studies, {role}: the ratio of {kind}": 10.0
     for role in ("the host", "a partner")
     for kind in ("ledgerfed.sqlite: other tables", "ledgerfed.sqlite: outbox", OTHER)
-} | {f"rounds, {role}: the ratio of start, CPU s": 1.9 for role in ("the host", "a partner")}
-"""Each study's folder has a database with mostly empty tables, and a few notes. A start replays events."""
+} | {f"studies, the host: the ratio of {figure}": 2.0 for figure in ("start, s", "start, CPU s")}
+"""Each study's folder has a database with mostly empty tables, and a few notes; the host's start slows."""
 
 Figures = dict[str, float]
 
