@@ -68,7 +68,7 @@ for name in north south west; do ledgerfed chain move east --dir $name; done
 until_said "following the chain of east" north south west
 ledgerfed up --dir hill 2> hill.log &
 $(ledgerfed invite vale --dir north) --data vale.csv --dir vale 2> vale.log &
-ledgerfed approve vale --yes --dir north
+for name in north south east west; do ledgerfed approve vale --yes --dir $name; done
 until_said "following the chain of east" hill vale
 another_round $(rounds west)
 ledgerfed audit export --dir hill -o moved.zip
