@@ -10,7 +10,7 @@ Rules:
    missing if it repeats beside many values, and refused otherwise. A short code such as 9 or 99 is never
    missing there, since one site's gap would part it from the others: it is refused if it fills 3 rows beside
    many values, and a value otherwise.
-5. A number that may be a code or a value is refused, unless the column has a range or levels.
+5. A number that may be a code or a value is refused, except in a category, or with a range or levels.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.reading.column_proposal import (
     FEWEST_BESIDE_CODE,
+    Holds,
     propose_codes,
     propose_column,
 )
@@ -54,7 +55,8 @@ def as_proposed(
     read = read_cells(cells)
     far = [] if read.labelled else _find_far_codes(read.numbers, np.array([*ends, *map(number_of, levels)]))
     proposed, doubtful = propose_codes(read.numbers)
-    if doubtful and not (levels or len(ends) or read.labelled or cells.dtype == "category"):
+    is_described = levels or len(ends) or read.labelled or cells.dtype == "category"
+    if doubtful and not is_described and propose_column(read).kind is not Holds.CATEGORY:
         codes_text = ", ".join(map(label, doubtful))
         raise InvalidValueError(
             f"{place}: {codes_text} may be a value or a code for a missing one; if it is a value, give the "
