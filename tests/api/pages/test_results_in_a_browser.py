@@ -47,6 +47,7 @@ def test_page_and_report_fit_the_screen_and_run_no_name(tmp_path, empty_store, w
                 )
                 assert browser.execute_script(CUT_OFF) == [], name
             assert browser.obstacles() == []
+        browser.show_as_wide_as(1280)  # on a phone, each cell has its own heading
         life_table = browser.find_element("xpath", "//details[summary='Life table']")
         life_table.find_element("css selector", "summary").click()
         assert "survival (95 % CI)" in " ".join(life_table.text.split())

@@ -42,6 +42,7 @@ PAGES = {
 }
 BEYOND_THE_SCREEN = """
 return [...document.querySelectorAll(".stacked tbody *, .facts *, .command *, article *")]
+  .filter(part => !part.matches("code.hash *"))  // a hash's box cuts off all but its beginning
   .filter(part => part.getBoundingClientRect().right > innerWidth).map(part => part.outerHTML)
 """
 SMALLEST_LETTERS = """

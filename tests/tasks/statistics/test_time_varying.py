@@ -132,4 +132,6 @@ def test_real_nodes_give_the_fit_of_r_and_the_tests_of_table_one(tmp_path, monke
     assert "172 rows of 103 patients from 3 of 3 sites, 75 patients" in results["intervals"].summary()
     simulated = study_of(heart().query("start == 0")).describe("age", by="event")
     pd.testing.assert_frame_equal(results["baseline"].tests, simulated.tests, rtol=1e-6)
+    held = called("study", "release", "--dir", "south").out  # the two select their patients differently
+    ok(*re.search(r"study release study baseline .*", held)[0].split())
     assert "Welch's t" in called("results", "--release", "--dir", "south").out

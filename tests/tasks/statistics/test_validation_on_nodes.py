@@ -74,6 +74,6 @@ def test_python_text_csv_rest_page_and_report_have_the_simulations_result(tmp_pa
     for html in (page, Path("report.html").read_text()):
         assert "The model overpredicts" in html
         assert "AUROC within sites" in html
-        assert re.search(r"pooled, (and|but) 0\.\d{3} \(.{14}\) within sites", html)
+        assert re.search(r"within sites, (and|but) about 0\.\d+ \(.+?\) pooled", html)
         assert "Calibration differs between sites" in html
         assert SCORE not in html
