@@ -50,6 +50,8 @@ def _said(directory: Path, *command: str) -> str:
 
 def test_a_fuzzer_finds_no_answer_that_differs_from_the_description(url: str, tmp_path: Path) -> None:
     options = ["--checks", "all", "--max-examples", "20", "--seed", "1", "--exclude-path-regex", "/events$"]
+    # No JSON schema has the grammar of pandas' periods, so the fuzzer cannot know which totals are valid.
+    (tmp_path / "schemathesis.toml").write_text('[parameters]\n"query.total" = "W"\n')
     said = _said(tmp_path, str(INSTALLED / "st"), "run", f"{url}/openapi.json", *options)
     selected, described = map(int, re.search(r"Selected: (\d+)/(\d+)", said).groups())
     assert selected == described - 1 > 50  # all but the stream of events

@@ -8,7 +8,7 @@ import pytest
 from support.statistics.repeated_visits import patients, repeated
 
 import ledgerfed as lf
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.tasks.linked.model.ids import read_linkable_cases
@@ -60,10 +60,19 @@ ANALYSES = {
 }
 
 
+def shown_or_refused(analysis, table):
+    try:
+        return shown(ANALYSES[analysis](study(table)))
+    except FitError as error:
+        if "only one or two patients" not in str(error):
+            raise
+        return {"the refusal"}
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("analysis", ANALYSES)
 def test_a_release_shows_no_more(analysis, seed):
-    once, often = (shown(ANALYSES[analysis](study(repeated(patients(seed), n)))) for n in (1, VISITS))
+    once, often = (shown_or_refused(analysis, repeated(patients(seed), n)) for n in (1, VISITS))
     assert once
     assert often <= once
 

@@ -98,6 +98,7 @@ def test_every_family_predicts_all_training_rows_and_fits_them_better_than_the_w
     train = transit.within(windows.train)
     with warnings.catch_warnings():
         warnings.simplefilter("error")
+        warnings.filterwarnings("ignore", "Passing several requirements")  # statsmodels, to NumPy
         fitted = load_family(name).fit(train)
         predictions = fitted.one_step(train)[train.rows]
     y = transit.y[windows.train.rows]

@@ -264,6 +264,7 @@ def test_families_explain_more_than_the_week_before(name: str, transit: Design, 
     train = transit.within(windows.train)
     with warnings.catch_warnings():
         warnings.simplefilter("error")
+        warnings.filterwarnings("ignore", "Passing several requirements")  # statsmodels, to NumPy
         predictions = load_family(name).fit(train).one_step(train)
     y, naive = (transit.y[windows.train.start - lag : windows.train.stop - lag] for lag in (0, 7))
     assert np.isnan(predictions[: windows.train.start - 14]).all()
