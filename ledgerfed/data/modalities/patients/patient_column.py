@@ -52,6 +52,8 @@ _FEWEST_GROUPS: Final = 15
 """A column with fewer values is rather a treatment or a place."""
 _FEWEST_ROWS, _MOST_ROWS = 1.2, 100
 """The rows that a patient has on average."""
+_LARGEST_SHARE: Final = 0.5
+"""A value in more of the rows is no patient, but such as the day on which follow-up ends."""
 _SMALL_SITE: Final = 50
 """A table of up to so many rows may be of fewer than five patients."""
 _CHANCE_REPEATS: Final = 14
@@ -166,6 +168,8 @@ def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
             continue
         groups = patient_codes(frame, name, member)
         if not _FEWEST_ROWS <= len(frame) / _count(groups) <= _MOST_ROWS:
+            continue
+        if np.bincount(own[own >= 0]).max() > _LARGEST_SHARE * len(frame):
             continue
 
         columns = columns or {other: value_codes(frame[other]) + 1 for other in names}
