@@ -78,24 +78,31 @@ def pooled_glm(
     return fit.params[design.columns], factor * fit.bse[design.columns]
 
 
-def conditional_fit(y: pd.Series, design: pd.DataFrame, sites: pd.Series) -> tuple[pd.Series, pd.Series]:
+def conditional_fit(
+    y: pd.Series, design: pd.DataFrame, sites: pd.Series, *, by_site: bool = False
+) -> tuple[pd.Series, pd.Series]:
     """Return the conditional logistic fit, by the recursion of Gail, Lubin and Rubinstein (1981).
 
-    statsmodels has it without an information matrix, and takes minutes.
+    statsmodels has it without an information matrix, and takes minutes. The errors are robust if `by_site`.
     """
     slopes = np.zeros(design.shape[1])
     for _ in range(30):
-        gradient, information = np.zeros_like(slopes), np.zeros((len(slopes),) * 2)
+        scores, information = [], np.zeros((len(slopes),) * 2)
         for _, own in design.groupby(sites):
             x, is_event = (own - own.mean()).to_numpy(), y[own.index].to_numpy() == 1
             mean, covariance = _moments_given_events(x, slopes, int(is_event.sum()))
-            gradient += x[is_event].sum(0) - mean
+            scores.append(x[is_event].sum(0) - mean)
             information += covariance
+        gradient = np.sum(scores, 0)
         step = np.linalg.solve(information, gradient)
         slopes += step
         if step @ gradient < 1e-12:
             break
-    errors = np.sqrt(np.diag(np.linalg.inv(information)))
+    covariance = np.linalg.inv(information)
+    if by_site:
+        influences = np.array(scores) @ covariance
+        covariance = influences.T @ influences * len(scores) / (len(scores) - 1)
+    errors = np.sqrt(np.diag(covariance))
     return pd.Series(slopes, design.columns), pd.Series(errors, design.columns)
 
 

@@ -24,7 +24,7 @@ from support.statistics.conformance_cases import YEAR, common, cox, curves, desc
 from support.statistics.conformance_release import misses
 from support.statistics.pooled_answers import pooled_curve, pooled_table
 
-from benchmarks.statistics.statistics_reference import FAMILIES, generated
+from benchmarks.statistics.statistics_reference import FAMILIES, conditional_fit, generated
 
 SITES = (5, 2, 40, 12, 3, 25, 8, 33)
 """The number of sites, by seed."""
@@ -145,9 +145,15 @@ def informative(rows, outcome, family):
 
 
 def pooled_fit(rows, formula, family, *, cov_type="nonrobust", site_effects=None, **columns):
-    """Return the answer of statsmodels' GLM; `columns` name its exposure or weights."""
+    """Return statsmodels' GLM, or at small sites the conditional fit; `columns` name exposure or weights."""
     rows = complete(rows, formula)
     nobs, groups = len(rows), rows.site.nunique()
+    if family == "binomial" and site_effects and nobs < 25 * groups**2:
+        y, design = patsy.dmatrices(formula, rows, return_type="dataframe")
+        params, bse = conditional_fit(
+            y.iloc[:, 0], design.drop(columns="Intercept"), rows.site, by_site=cov_type == "cluster"
+        )
+        return {"nobs": nobs, "params": dict(params), "bse": dict(bse)}
     if "freq_weights" in columns:
         rows = rows.loc[rows.index.repeat(rows[columns.pop("freq_weights")])].reset_index(drop=True)
     n, terms = len(rows), patsy.dmatrices(formula, rows)[1].design_info.column_names

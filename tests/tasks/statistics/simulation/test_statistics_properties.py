@@ -70,7 +70,8 @@ def test_counts_means_and_curves_equal_the_pooled_ones(rows, min_cell):
     assert errors["quartile"].max() < 0.15
     curves = study.kaplan_meier("time", event="dead", by="arm")
     assert curves.table["events"].sum() == rows.dead.sum()
-    assert curve_error(curves, rows, "time", "dead", "arm") < 0.003
+    site = "hospital" if "standardised by site" in str(curves) else None
+    assert curve_error(curves, rows, "time", "dead", "arm", site) < 0.003
 
 
 def test_thirty_sites_of_eight_rows_get_the_pooled_fit():
