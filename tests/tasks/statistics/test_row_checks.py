@@ -204,7 +204,7 @@ def test_intervals_are_found_also_if_recurrent_events_leave_some_empty(at_site):
 
 
 def test_the_day_on_which_follow_up_ends_is_no_patient():
-    days = np.r_[np.arange(1, 25), [100] * 96]
+    days = np.r_[np.arange(1, 61), [100] * 240]
     fate = np.where(days < 100, 1 + days % 2, 0)
     rows = pd.DataFrame({"days": days, "died": (fate == 1) * 1, "relapsed": (fate == 2) * 1})
     assert find_patients(rows.sample(frac=1, random_state=0)) is None
