@@ -69,9 +69,7 @@ def show(served):
 def test_the_first_page_says_how_it_goes_who_was_refused_and_why(served, show):
     text = str(show("/"))
     model = "0x" + served.chain.standing.model.hash().hex()[:8]
-    certified = (
-        rf"Certified in round 4, [^:]+: the global model {model}… from \d updates, signed by \d"
-    )
+    certified = rf"Certified in round 4, [^:]+: the global model {model}… from \d updates, signed by \d"
     assert re.search(certified, text)
     assert "scores a little below 0 are normal" in text
     assert "Round 5 is under way" in text
