@@ -208,3 +208,10 @@ def test_the_day_on_which_follow_up_ends_is_no_patient():
     fate = np.where(days < 100, 1 + days % 2, 0)
     rows = pd.DataFrame({"days": days, "died": (fate == 1) * 1, "relapsed": (fate == 2) * 1})
     assert find_patients(rows.sample(frac=1, random_state=0)) is None
+
+
+def test_a_patient_with_most_of_the_rows_hides_no_ids():
+    rng, ids = np.random.default_rng(0), np.r_[np.repeat(np.arange(60), 4), [60] * 300]
+    traits = {"age": rng.integers(40, 90, 61)[ids], "sex": rng.integers(0, 2, 61)[ids]}
+    rows = pd.DataFrame({"code": ids, **traits, "bp": rng.normal(130, 9, len(ids))})
+    assert find_patients(rows) == PatientColumn("code", Evidence.LIKENESS)

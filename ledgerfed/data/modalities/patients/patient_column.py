@@ -53,7 +53,7 @@ _FEWEST_GROUPS: Final = 15
 _FEWEST_ROWS, _MOST_ROWS = 1.2, 100
 """The rows that a patient has on average."""
 _LARGEST_SHARE: Final = 0.5
-"""A value in more of the rows is no patient, but such as the day on which follow-up ends."""
+"""A value in more of the rows may be the day on which follow-up ends, so other values must repeat too."""
 _SMALL_SITE: Final = 50
 """A table of up to so many rows may be of fewer than five patients."""
 _CHANCE_REPEATS: Final = 14
@@ -169,7 +169,7 @@ def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
         groups = patient_codes(frame, name, member)
         if not _FEWEST_ROWS <= len(frame) / _count(groups) <= _MOST_ROWS:
             continue
-        if np.bincount(own[own >= 0]).max() > _LARGEST_SHARE * len(frame):
+        if _repeats_only_one_value(own, groups):
             continue
 
         columns = columns or {other: value_codes(frame[other]) + 1 for other in names}
@@ -184,6 +184,13 @@ def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
             unordered[name] = _count(groups)
     # A baseline value nests rows nearly as well as the ids do, but some patients share it.
     yield from sorted(unordered, key=lambda name: -unordered[name])
+
+
+def _repeats_only_one_value(values: Codes, groups: Codes) -> bool:
+    """Return whether most rows have one value, and the groups of the other rows hardly repeat."""
+    is_commonest = values == np.bincount(values[values >= 0]).argmax()
+    others = groups[~is_commonest]
+    return bool(is_commonest.mean() > _LARGEST_SHARE and len(others) < _FEWEST_ROWS * len(np.unique(others)))
 
 
 def is_constant_within(patient: Codes, codes: Codes, strata: Codes) -> bool:
