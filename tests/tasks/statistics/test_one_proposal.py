@@ -96,6 +96,12 @@ def test_the_proposal(cells, kind, levels, missing):
     assert (proposal.kind, ",".join(proposal.levels), ",".join(proposal.missing)) == (kind, levels, missing)
 
 
+def test_a_risk_model_refuses_codes_that_have_lost_their_zeros_in_some_rows(tmp_path):
+    patients([*["01", "02", "03"] * 50, *["1", "2"] * 25]).to_csv(path := tmp_path / "t.csv", index=False)
+    with pytest.raises(lf.InvalidValueError, match="'x': it has both 01 and 1, as if a spreadsheet"):
+        lf.simulate_risk(str(path), outcome="died", member_col="site", predictors=["x"])
+
+
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("family", FAMILIES)

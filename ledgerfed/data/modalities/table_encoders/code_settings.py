@@ -16,7 +16,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.options import Options
-from ledgerfed.data.modalities.reading.column_proposal import FEWEST_BESIDE_CODE
+from ledgerfed.data.modalities.reading.column_proposal import FEW_CODES, FEWEST_BESIDE_CODE
 from ledgerfed.data.modalities.reading.other_names import toml_key
 from ledgerfed.data.modalities.table_encoders.variables import Variable, Variables
 from ledgerfed.data.series.arrays import Floats
@@ -44,6 +44,7 @@ def pin_codes(found: Variables, numbers: Sequence[str], options: Options) -> dic
         variable = None if name in chosen else found.find(name)
         if variable is None:
             continue
+        _require_same_zeros(variable)
         proposal = variable.proposal()
         if proposal.doubtful:
             codes = ", ".join(map(label, sorted([*proposal.codes, *proposal.doubtful])))
@@ -55,6 +56,22 @@ def pin_codes(found: Variables, numbers: Sequence[str], options: Options) -> dic
         if proposal.codes:
             pinned[name] = [*proposal.codes]
     return {"missing": {name: [*map(label, codes)] for name, codes in pinned.items()}} if pinned else {}
+
+
+def _require_same_zeros(variable: Variable) -> None:
+    """Refuse a few codes of which several come with and without a leading zero, as 01 and 1 do."""
+    cells = variable.cells
+    if cells.texts is None or cells.codes is None:
+        return
+    texts = {*cells.texts[np.unique(cells.codes[variable.rows])].tolist()}
+    padded = [text for text in texts if text.isdecimal() and text != str(int(text))]
+    twice = sorted(text for text in padded if str(int(text)) in texts)
+    if len(twice) > 1 and len(texts) - len(twice) <= FEW_CODES:
+        raise InvalidValueError(
+            f"{variable.table.origin}, {variable.name!r}: it has both {twice[0]} and {int(twice[0])}, as if "
+            "a spreadsheet had dropped the zeros of a category's codes; write all with their zeros for a "
+            "category, or all without for numbers"
+        )
 
 
 def chosen_codes(options: Options) -> dict[str, list[float]]:
