@@ -215,3 +215,19 @@ def test_a_patient_with_most_of_the_rows_hides_no_ids():
     traits = {"age": rng.integers(40, 90, 61)[ids], "sex": rng.integers(0, 2, 61)[ids]}
     rows = pd.DataFrame({"code": ids, **traits, "bp": rng.normal(130, 9, len(ids))})
     assert find_patients(rows) == PatientColumn("code", Evidence.LIKENESS)
+
+
+def test_a_first_column_is_found_where_only_two_patients_repeat():
+    rng, ids = np.random.default_rng(0), np.r_[np.arange(700), [3] * 60, [400] * 55]
+    traits = {"age": rng.integers(40, 90, 700)[ids], "sex": rng.integers(0, 2, 700)[ids]}
+    rows = pd.DataFrame({"Fall": ids, **traits, "hdl": rng.normal(50, 9, len(ids)).round()})
+    assert find_patients(rows) == PatientColumn("Fall", Evidence.LIKENESS)
+    assert find_patients(rows.drop_duplicates("Fall")) is None
+
+
+def test_one_trait_is_enough_for_a_first_column_in_blocks():
+    rng = np.random.default_rng(0)
+    ids = np.repeat(np.arange(100), rng.integers(1, 20, 100))
+    rows = pd.DataFrame({"Fall": ids, "sex": rng.integers(0, 2, 100)[ids], "hdl": rng.normal(size=len(ids))})
+    assert find_patients(rows) == PatientColumn("Fall", Evidence.LIKENESS)
+    assert find_patients(rows.assign(sex=rng.integers(0, 2, len(ids)))) is None

@@ -9,9 +9,11 @@ It is found by the first of these rules that applies:
    - they are the first column, and the second is their visit; or
    - another column is constant in each, and they have a visit or are blocks of one size; or
    - they have two *traits*, such as age and sex. A trait is constant in each group far beyond chance, and
-     does not follow from the size of the group's number, as an age class does from an age; or
+     does not follow from the size of the group's number, as an age class does from an age. For a first
+     column in blocks, one trait is enough; or
    - they are all of one size, and have a visit that is headed as one, such as `Days`.
-   The last two ways do not depend on the order of the rows, and leave out families and classes;
+   The last two ways leave out families and classes. Where only a few groups repeat, they are patients if
+   they are the first column and have two traits, one of them with many values;
 5. a heading of rule 3 anywhere else. That is only a hint, since `PT` is also a laboratory value.
 
 Rules 3 to 5 look only for repeats.
@@ -167,30 +169,33 @@ def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
         if _count(own) < _FEWEST_GROUPS:
             continue
         groups = patient_codes(frame, name, member)
-        if not _FEWEST_ROWS <= len(frame) / _count(groups) <= _MOST_ROWS:
-            continue
-        if _repeats_only_one_value(own, groups):
+        if not 1 < len(frame) / _count(groups) <= _MOST_ROWS:
             continue
 
         columns = columns or {other: value_codes(frame[other]) + 1 for other in names}
         others = {other: codes for other, codes in columns.items() if other != name}
-        leads_visits = name == names[0] and len(names) > 1 and _is_visit(others[names[1]], groups)
         members = np.zeros_like(own) if member is None else value_codes(frame[member])
+        is_first, is_of_several = name == names[0], has_word(name, _OF_SEVERAL)
+        traits = [] if is_of_several else _find_traits(frame[name], others, groups, members)
+        if _repeats_rarely(own, groups):
+            if len(traits) >= _FEWEST_TRAITS and is_first and max(map(_count, traits)) >= _FEWEST_GROUPS:
+                unordered[name] = _count(groups)
+            continue
+        leads_visits = is_first and len(names) > 1 and _is_visit(others[names[1]], groups)
+        has_traits = len(traits) >= (1 if is_first and _is_in_blocks(groups) else _FEWEST_TRAITS)
         if leads_visits or (_has_constant(others, groups, members) and _are_visits(others, groups)):
             yield name
-        elif has_word(name, _OF_SEVERAL):
-            continue
-        elif _has_traits(frame[name], others, groups, members) or _is_balanced(others, groups):
+        elif has_traits or (not is_of_several and _is_balanced(others, groups)):
             unordered[name] = _count(groups)
     # A baseline value nests rows nearly as well as the ids do, but some patients share it.
     yield from sorted(unordered, key=lambda name: -unordered[name])
 
 
-def _repeats_only_one_value(values: Codes, groups: Codes) -> bool:
-    """Return whether most rows have one value, and the groups of the other rows hardly repeat."""
+def _repeats_rarely(values: Codes, groups: Codes) -> bool:
+    """Return whether the groups hardly repeat, apart from those of a value that most rows have."""
     is_commonest = values == np.bincount(values[values >= 0]).argmax()
-    others = groups[~is_commonest]
-    return bool(is_commonest.mean() > _LARGEST_SHARE and len(others) < _FEWEST_ROWS * len(np.unique(others)))
+    counted = groups[~is_commonest] if is_commonest.mean() > _LARGEST_SHARE else groups
+    return len(counted) < _FEWEST_ROWS * len(np.unique(counted))
 
 
 def is_constant_within(patient: Codes, codes: Codes, strata: Codes) -> bool:
@@ -204,19 +209,20 @@ def is_constant_within(patient: Codes, codes: Codes, strata: Codes) -> bool:
     return bool(np.log(np.delete(shares, first)).sum() < np.log(_CHANCE))
 
 
-def _has_traits(ids: pd.Series, columns: Mapping[str, Codes], groups: Codes, members: Codes) -> bool:
+def _find_traits(ids: pd.Series, columns: Mapping[str, Codes], groups: Codes, members: Codes) -> list[Codes]:
     first_rows = np.unique(groups, return_index=True)[1]
     first_row = first_rows[groups]
     constant = [values for values in columns.values() if (values == values[first_row]).all()]
-    if len(constant) < _FEWEST_TRAITS:
-        return False
+    if not constant:
+        return []
     sizes = ids.iloc[first_rows].to_numpy(str if ids.dtype.kind == "O" else np.float64, na_value=np.nan)
     by_size = first_rows[np.argsort(sizes, kind="stable")]
-    traits = 0
+    traits = []
     for values in constant:
         turns = np.count_nonzero(np.diff(values[by_size])) + 1 - len(np.unique(values))
-        traits += int(turns >= _FEWEST_TURNS and is_constant_within(groups, values - 1, members + 1))
-    return traits >= _FEWEST_TRAITS
+        if turns >= _FEWEST_TURNS and is_constant_within(groups, values - 1, members + 1):
+            traits.append(values)
+    return traits
 
 
 def _is_balanced(columns: Mapping[str, Codes], groups: Codes) -> bool:
