@@ -75,8 +75,12 @@ KNOWN_MISSES = {
     f"studies, {role}: the ratio of {kind}": 10.0
     for role in ("the host", "a partner")
     for kind in ("ledgerfed.sqlite: other tables", "ledgerfed.sqlite: outbox", OTHER)
-} | {f"studies, the host: the ratio of {figure}": 2.0 for figure in ("start, s", "start, CPU s")}
-"""Each study's folder has a database with mostly empty tables, and a few notes; the host's start slows."""
+} | {
+    f"{case}: the ratio of {figure}": 1.9
+    for case in ("rounds, the host", "rounds, a partner", "studies, the host")
+    for figure in ("start, s", "start, CPU s")
+}
+"""Each study's folder has a database with mostly empty tables, and a few notes. A start replays events."""
 
 Figures = dict[str, float]
 
