@@ -80,7 +80,7 @@ KNOWN_MISSES = {
     for case in ("rounds, the host", "rounds, a partner", "studies, the host")
     for figure in ("start, s", "start, CPU s")
 }
-"""Each study's folder has a database with mostly empty tables, and a few notes. A start replays events."""
+"""Each study's folder has a database with mostly empty tables, and a few notes. Starts scatter under load."""
 
 Figures = dict[str, float]
 
