@@ -171,14 +171,17 @@ def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
         groups = patient_codes(frame, name, member)
         if not 1 < len(frame) / _count(groups) <= _MOST_ROWS:
             continue
+        is_first, repeats_rarely = name == names[0], _repeats_rarely(own, groups)
+        if repeats_rarely and not is_first:
+            continue
 
         columns = columns or {other: value_codes(frame[other]) + 1 for other in names}
         others = {other: codes for other, codes in columns.items() if other != name}
         members = np.zeros_like(own) if member is None else value_codes(frame[member])
-        is_first, is_of_several = name == names[0], has_word(name, _OF_SEVERAL)
+        is_of_several = has_word(name, _OF_SEVERAL)
         traits = [] if is_of_several else _find_traits(frame[name], others, groups, members)
-        if _repeats_rarely(own, groups):
-            if len(traits) >= _FEWEST_TRAITS and is_first and max(map(_count, traits)) >= _FEWEST_GROUPS:
+        if repeats_rarely:
+            if len(traits) >= _FEWEST_TRAITS and max(map(_count, traits)) >= _FEWEST_GROUPS:
                 unordered[name] = _count(groups)
             continue
         leads_visits = is_first and len(names) > 1 and _is_visit(others[names[1]], groups)

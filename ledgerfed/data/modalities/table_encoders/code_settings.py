@@ -64,9 +64,11 @@ def _require_same_zeros(variable: Variable) -> None:
     if cells.texts is None or cells.codes is None:
         return
     texts = {*cells.texts[np.unique(cells.codes[variable.rows])].tolist()}
+    if len(texts) > 2 * FEW_CODES:
+        return
     padded = [text for text in texts if text.isdecimal() and text != str(int(text))]
     twice = sorted(text for text in padded if str(int(text)) in texts)
-    if len(twice) > 1 and len(texts) - len(twice) <= FEW_CODES:
+    if len(twice) > 1:
         raise InvalidValueError(
             f"{variable.table.origin}, {variable.name!r}: it has both {twice[0]} and {int(twice[0])}, as if "
             "a spreadsheet had dropped the zeros of a category's codes; write all with their zeros for a "
